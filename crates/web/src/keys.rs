@@ -344,9 +344,9 @@ impl Keys {
         rows::descendants(&self.store, id, MAX_DESCENDANTS).await
     }
 
-    /// Lists the ids of up to 1,000 keys that a person has created, directly or through other keys, whether they are valid or not.
+    /// Lists the ids of all keys that a person has created, directly or through other keys, whether they are valid or not.
     pub async fn created_by_person(&self, person: Uuid) -> Result<Vec<Uuid>, StoreError> {
-        rows::created_by_person(&self.store, person, MAX_DESCENDANTS).await
+        rows::created_by_person(&self.store, person).await
     }
 
     /// Revokes a key. Its descendants stay valid. Returns `false` if it does not exist or is already revoked.

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod collector;
+mod creations;
 mod disks;
 mod drill;
 mod incidents;
@@ -19,6 +20,7 @@ mod sign_in;
 pub mod telemetry;
 mod upkeep;
 
+pub use creations::Creation;
 pub use disks::Directory;
 pub use drill::{Drill, DrillFault};
 pub use incidents::{IncidentList, Incidents};

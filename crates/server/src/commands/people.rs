@@ -4,6 +4,8 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
+use stanchion_ops::Creation;
+use stanchion_store::Store;
 use stanchion_web::HttpConfig;
 use stanchion_web::keys::Keys;
 use stanchion_web::people::{NewPerson, PasswordLink, People, Person, Role};
@@ -47,7 +49,7 @@ enum Action {
         /// Email address of the person
         email: String,
     },
-    /// Remove a person and list their API keys; running servers sign the person out within a second
+    /// Remove a person and list what they have set up; running servers sign the person out within a second
     #[command(after_help = "Example: stanchion people delete ada@shop.example")]
     Delete {
         /// Email address of the person
@@ -85,7 +87,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             let link = people.create_link(person.id, None).await?;
             print_link(&link, &session.config.server, json)?;
         }
-        Action::Delete { email } => remove(&people, &keys, &email, json).await?,
+        Action::Delete { email } => remove(&store, &people, &keys, &email, json).await?,
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -106,20 +108,23 @@ async fn all(people: &People) -> anyhow::Result<Vec<Person>> {
     }
 }
 
-async fn remove(people: &People, keys: &Keys, email: &str, json: bool) -> anyhow::Result<()> {
+async fn remove(store: &Store, people: &People, keys: &Keys, email: &str, json: bool) -> anyhow::Result<()> {
     let id = find(people, email).await?.id;
     people
         .remove(id, None)
         .await
         .context("cannot remove this person")?;
     let valid = keys.descendants(id).await?;
+    let creations = Creation::list(store, keys, id).await?;
     if json {
         let valid: Vec<_> = valid.iter().map(key::view).collect();
-        return print_json(&json!({ "removed": id, "valid_keys": valid }));
+        return print_json(&json!({ "removed": id, "valid_keys": valid, "creations": creations }));
     }
-    print(format_args!(
-        "removed person:{id}; their page in the console lists the people, webhooks and schedules that they added"
-    ))?;
+    print(format_args!("removed {email}"))?;
+    if !creations.is_empty() {
+        print("They set up the following, which keeps working:")?;
+    }
+    table::print(creations.into_iter().map(|item| [item.kind, item.name]))?;
     if !valid.is_empty() {
         print("They created these API keys, which are still valid:")?;
     }

@@ -195,6 +195,15 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
         .invite(spare["key"].as_str().unwrap(), "friend", "owner")
         .created()
         .await;
+    for (path, body) in [
+        ("/v1/schedules/report", json!({"cron": "0 3 1 1 *", "job": {"kind": "report", "queue": "reports"}})),
+        ("/v1/webhooks/erp", json!({"url": "https://erp.example/events", "types": ["category.*"]})),
+    ] {
+        for (owner, path) in [(&max, path.to_owned()), (&ann, format!("{path}-of-ann"))] {
+            let status = shop.request(owner, Method::PUT, &path).json(&body).status().await;
+            assert!(status.is_success(), "{path}: {status}");
+        }
+    }
     let ed = shop.join("ed", "editor").await;
     let reset = format!("{}/password-link", ed.path);
     let reset = shop
@@ -225,7 +234,7 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
         .ok()
         .await;
     assert_eq!(details["valid_keys"], json!([]));
-    assert_eq!(details["key_ids"], json!([spare["id"]]));
+    assert_eq!(each(&details["creations"], "/name"), json!(["friend@shop.example", "report", "erp"]));
     shop.invite(&shop.key, "max", "editor").created().await;
 }
 

@@ -128,17 +128,15 @@ pub(super) async fn descendants(
 pub(super) async fn created_by_person(
     store: &Store,
     person: Uuid,
-    limit: u32,
 ) -> Result<Vec<Uuid>, StoreError> {
     let sql = "WITH RECURSIVE created AS (
             SELECT id FROM stanchion_web.keys WHERE creator_person = $1
             UNION ALL
             SELECT child.id FROM created JOIN stanchion_web.keys AS child ON child.creator_key = created.id
         )
-        SELECT id FROM created ORDER BY id LIMIT $2";
+        SELECT id FROM created";
     let list = Query::new("key_by_person", sql)
-        .bind(person)
-        .bind(i64::from(limit));
+        .bind(person);
     list.read(store, |row| row.get("id")).await
 }
 

@@ -16,6 +16,7 @@ use utoipa::IntoParams;
 
 use super::keys::view::KeyView;
 use crate::Ops;
+use crate::creations::Creation;
 use crate::problems::{NotFoundProblems, PersonProblems, people_problem};
 use representation::{LinkView, PersonDetails, PersonInput, PersonPage, PersonPatch};
 
@@ -55,7 +56,7 @@ pub(crate) async fn list_people(
     }))
 }
 
-/// Get a person and the API keys that they created
+/// Get a person and what they have set up
 #[utoipa::path(get, path = "/v1/people/{id}", tag = "people",
     params(("id" = Uuid, Path, description = "Id of the person")),
     responses((status = 200, description = "The person", body = PersonDetails), NotFoundProblems))]
@@ -115,8 +116,8 @@ pub(crate) async fn update_person(
 
 /// Remove a person
 ///
-/// All servers reject their sessions within a second, and their links stop working. Their API keys stay valid, and the response lists them.
-/// The people, webhooks and schedules that they added stay too, and name them as `person:ID`.
+/// All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks that they
+/// set up keep working, and the response lists them.
 #[utoipa::path(delete, path = "/v1/people/{id}", tag = "people",
     params(("id" = Uuid, Path, description = "Id of the person")),
     responses((status = 200, description = "The removed person", body = PersonDetails), PersonProblems))]
@@ -157,9 +158,9 @@ pub(crate) async fn create_password_link(
 async fn details(ops: &Ops, id: Uuid) -> Result<PersonDetails, Problem> {
     let person = ops.people.get(id).await.map_err(people_problem)?;
     let keys = ops.auth.keys().descendants(id).await?;
-    let key_ids = ops.auth.keys().created_by_person(id).await?;
+    let creations = Creation::list(&ops.host.store, ops.auth.keys(), id).await?;
     Ok(PersonDetails {
-        key_ids,
+        creations,
         person: person.into(),
         valid_keys: keys.into_iter().map(KeyView::from).collect(),
     })

@@ -1,6 +1,5 @@
 // One person, with everything that they have set up and that would outlive their account.
-import { api, can } from "../../lib/api.js";
-import { h } from "../../lib/dom.js";
+import { api } from "../../lib/api.js";
 import { words } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import {
@@ -11,7 +10,6 @@ import {
   facts,
   linkButton,
   page,
-  region,
   table,
   time,
 } from "../../lib/ui.js";
@@ -62,71 +60,41 @@ export async function personPage(view, id, people) {
         subtitle:
           "These keep working when the person is removed or gets another role.",
       },
-      creations(view, details, people),
+      creationTable(view, details, people),
     ),
   );
 }
 
 /** @param {View} view @param {Schemas["PersonDetails"]} details @param {Schemas["Person"][]} people */
-function creations(view, { person, valid_keys, key_ids }, people) {
-  const authors = [`person:${person.id}`, ...key_ids.map((id) => `key:${id}`)];
-  /** @param {string | null} [author] */
-  const isTheirs = (author) => authors.includes(author ?? "");
-  /** @param {string} kind @param {string} name @param {string[]} path */
-  const row = (kind, name, path) => ({
-    kind,
-    name,
-    action: linkButton("Review", href(path)),
-  });
+function creationTable(view, { valid_keys, creations }, people) {
+  /** @param {Schemas["PersonCreation"]} creation */
+  function pathOf({ kind, name }) {
+    if (kind === "webhook") return ["webhooks", name];
+    if (kind === "schedule") return ["jobs", "schedules"];
+    const invited = people.find(
+      ({ email, removed_at }) => email === name && !removed_at,
+    );
+    return invited ? ["people", invited.id] : ["people"];
+  }
   /** @type {Columns<{ kind: string, name: string, action: Child }>} */
   const columns = [
     { title: "Name", cell: ({ name }) => name },
     { title: "Kind", cell: ({ kind }) => kind },
     { title: "Actions", kind: "actions", cell: ({ action }) => action },
   ];
-  return region(view, {
-    load: (signal) =>
-      Promise.all([
-        api.get("/v1/webhooks", { signal }),
-        can("jobs:admin") ? api.get("/v1/schedules", { signal }) : undefined,
-      ]),
-    render([webhooks, schedules]) {
-      const rows = [
-        ...valid_keys.map((key) => ({
-          kind: "API key",
-          name: key.name,
-          action: button(
-            "Revoke",
-            () => revoke(key, () => {}).then(view.reload),
-            { kind: "danger" },
-          ),
-        })),
-        ...people
-          .filter((other) => !other.removed_at && isTheirs(other.created_by))
-          .map(({ id, name }) => row("Invited person", name, ["people", id])),
-        ...webhooks.items
-          .filter((webhook) =>
-            [
-              webhook.created_by,
-              webhook.updated_by,
-              webhook.url_set_by,
-              webhook.secret_set_by,
-            ].some(isTheirs),
-          )
-          .map(({ name }) => row("Webhook", name, ["webhooks", name])),
-        ...(schedules?.items ?? [])
-          .filter(({ producer }) => isTheirs(producer))
-          .map(({ name }) => row("Schedule", name, ["jobs", "schedules"])),
-      ];
-      return [
-        table(columns, rows, empty({ title: "Nothing to review" })),
-        !schedules &&
-          h(
-            "p",
-            { class: "muted" },
-            "Listing schedules needs the scope jobs:admin.",
-          ),
-      ];
-    },
-  });
+  const rows = [
+    ...valid_keys.map((key) => ({
+      kind: "API key",
+      name: key.name,
+      action: button("Revoke", () => revoke(key, () => {}).then(view.reload), {
+        kind: "danger",
+      }),
+    })),
+    ...creations.map((creation) => ({
+      kind: words(creation.kind),
+      name: creation.name,
+      action: linkButton("Review", href(pathOf(creation))),
+    })),
+  ];
+  return table(columns, rows, empty({ title: "Nothing to review" }));
 }

@@ -4,6 +4,7 @@ use stanchion_web::json::not_null;
 use stanchion_web::people::{PasswordLink, Person, Role};
 use utoipa::ToSchema;
 
+use crate::creations::Creation;
 use crate::routes::keys::view::KeyView;
 
 /// A person to invite.
@@ -80,15 +81,14 @@ pub(crate) struct PersonPage {
     pub(super) next_cursor: Option<Uuid>,
 }
 
-/// A person and their API keys.
+/// A person and what they have set up.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct PersonDetails {
     pub(super) person: PersonView,
     /// Valid API keys that the person created, directly or through other keys. At most 1,000 are listed.
     pub(super) valid_keys: Vec<KeyView>,
-    /// Ids of all keys that the person created, at most 1,000. Revoked and expired ones are included, because a webhook, a schedule or a
-    /// person that was added with a key outlives it.
-    pub(super) key_ids: Vec<Uuid>,
+    /// The people, schedules and webhooks that the person set up, either directly or with their API keys, even revoked ones.
+    pub(super) creations: Vec<Creation>,
 }
 
 /// A link that sets a person's password once.
