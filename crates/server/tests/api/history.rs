@@ -18,6 +18,7 @@ on_both_databases! {
     an_import_is_one_action_and_its_undo_touches_no_quantity
     deleted_products_are_restored_unless_their_skus_are_in_use
     changes_of_variants_and_categories_are_undone
+    a_preview_warns_of_a_price_jump_but_not_of_its_undo
     invalid_actions_are_rejected
     a_sale_shows_the_lowest_prior_price_if_it_is_known
 }
@@ -94,6 +95,16 @@ impl Shop {
         assert_eq!(action["progress"]["finished"], true, "{action}");
         action["skips"] = self.get(&format!("{path}/skipped")).await["items"].clone();
         action
+    }
+
+    async fn preview(&self, body: &Value) -> Value {
+        self.post("/v1/actions/preview", body).fetch().ok().await
+    }
+
+    /// Runs a statement like another application.
+    async fn execute(&self, sql: &'static str) {
+        let query = Query::new("test", sql);
+        query.execute(&self.world.store).await.expect(sql);
     }
 
     async fn undo(&self, action: &Value) -> Value {
@@ -182,17 +193,10 @@ async fn an_undo_keeps_later_changes_and_can_be_undone(shop: Shop) {
     let mistake = shop.last_action().await;
     shop.patch(path, json!({"attributes": {"watts": 9}})).await;
     // Like a server of release 0.1, this leaves no history.
-    let reprice = Query::new(
-        "reprice",
-        "UPDATE stanchion_catalog.variants SET regular_price = 2",
-    );
-    reprice.execute(&shop.world.store).await.unwrap();
-
-    let preview = shop
-        .post("/v1/actions/preview", &undoing(&mistake))
-        .fetch()
-        .ok()
+    shop.execute("UPDATE stanchion_catalog.variants SET regular_price = 2")
         .await;
+
+    let preview = shop.preview(&undoing(&mistake)).await;
     let undo = shop.undo(&mistake).await;
     assert_eq!(undo["skips"], preview["skips"]);
     assert_eq!(each(&undo["skips"], "/field"), json!(["regular_price"]));
@@ -258,7 +262,7 @@ async fn a_bulk_change_skips_what_its_preview_did_not_show(shop: Shop) {
     }
     let mut body =
         json!({"operation": {"type": "add_to_price", "amount": -65_000}, "product_ids": ids});
-    let preview = shop.post("/v1/actions/preview", &body).fetch().ok().await;
+    let preview = shop.preview(&body).await;
     assert_eq!(preview["changed"], 2);
     assert_eq!(preview["warnings"][0]["count"], 2);
     assert_eq!(preview["warnings"][0]["example"], "a: 660.00 to 10.00");
@@ -431,6 +435,24 @@ async fn changes_of_variants_and_categories_are_undone(shop: Shop) {
     shop.undo(&edit).await;
     shop.undo(&creation).await;
     assert_eq!(shop.request(Method::GET, path).status().await, 404);
+}
+
+async fn a_preview_warns_of_a_price_jump_but_not_of_its_undo(shop: Shop) {
+    let id = shop.create("a", json!({"regular_price": 6000})).await;
+    let set_price = |amount: i64| json!({"operation": {"type": "set_price", "amount": amount}, "product_ids": [id]});
+    for (amount, expected) in [
+        (0, json!(["zero_price"])),
+        (1000, json!(["price_jump"])),
+        (3000, json!([])),
+        (12_001, json!(["price_jump"])),
+    ] {
+        let preview = shop.preview(&set_price(amount)).await;
+        assert_eq!(each(&preview["warnings"], "/kind"), expected, "{amount}");
+    }
+    let mistake = shop.run(set_price(1)).await;
+    let preview = shop.preview(&undoing(&mistake)).await;
+    assert_eq!(preview["changed"], 1);
+    assert_eq!(preview["warnings"], json!([]));
 }
 
 async fn invalid_actions_are_rejected(shop: Shop) {

@@ -97,6 +97,13 @@ pub struct Run {
     next_id: Uuid,
 }
 
+impl Task {
+    /// Whether it reverts another action.
+    pub fn is_undo(&self) -> bool {
+        self.operation.action_id.is_some()
+    }
+}
+
 impl Catalog {
     /// Checks a request. `can_write_off` says whether its author may delete products that have units.
     ///
@@ -196,9 +203,10 @@ impl Catalog {
             ));
         }
         let id = self.ids.next();
-        let kind = match selection.task.operation.action_id {
-            Some(_) => ActionKind::Undo,
-            None => ActionKind::Bulk,
+        let kind = if selection.task.is_undo() {
+            ActionKind::Undo
+        } else {
+            ActionKind::Bulk
         };
         let items: Vec<[Uuid; 1]> = selection.ids.iter().map(|id| [*id]).collect();
         for query in [

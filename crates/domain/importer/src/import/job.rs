@@ -256,7 +256,8 @@ impl Job<'_> {
             }
         }
         if let Some(write) = write {
-            let found = surprises::find(current, write, &plan.rows, context.now);
+            let factor = surprises::IMPORT_PRICE_FACTOR;
+            let found = surprises::find(current, write, &plan.rows, factor, context.now);
             plan.warnings.extend(found);
         }
         let planned = Planned::new(at, plan, write, &self.run.options);

@@ -8,8 +8,10 @@ use stanchion_kernel::Timestamp;
 use crate::plan::Row;
 use crate::shop_file::{Warning, has_ended};
 
-/// Factor by which a price can change without a warning.
-const MAX_PRICE_FACTOR: i64 = 10;
+/// Factor by which an import can change a price without a warning. Its typical mistake is a wrong decimal mark.
+pub(super) const IMPORT_PRICE_FACTOR: i64 = 10;
+/// The same for a bulk change, whose typical mistake is "set to 10" instead of "lower by 10".
+const BULK_PRICE_FACTOR: i64 = 2;
 
 /// A variant with the status of its product.
 #[derive(Clone, Copy)]
@@ -32,13 +34,22 @@ pub(super) fn first_sku<'a>(
         .unwrap_or_default()
 }
 
-/// Returns the warnings that an import would give about the prices of this write, one for each finding. They have no line.
+/// Returns the warnings about the prices in a bulk change's write, one for each finding. They have no line.
 pub fn surprising_prices(current: &Product, write: &Write, now: Timestamp) -> Vec<Warning> {
-    find(Some(current), write, &[], now)
-        .into_iter()
-        .filter(|(_, kind, _)| !matches!(*kind, "new_slug" | "new_status"))
-        .map(|(line, kind, example)| Warning::new(kind, line, &example))
-        .collect()
+    let mut warnings = Vec::new();
+    for (line, kind, example) in find(Some(current), write, &[], BULK_PRICE_FACTOR, now) {
+        let message = match kind {
+            "price_jump" => "A price would more than double, or fall by more than half.",
+            "zero_price" => "A published product would be free.",
+            "removed_sale" => "A sale with dates would be removed, or lose its dates.",
+            _ => continue,
+        };
+        warnings.push(Warning {
+            message: message.to_owned(),
+            ..Warning::new(kind, line, &example)
+        });
+    }
+    warnings
 }
 
 /// Compares a write with the stored product. Returns each finding with its line, its kind and an example.
@@ -46,6 +57,7 @@ pub(super) fn find(
     current: Option<&Product>,
     write: &Write,
     rows: &[Row],
+    max_price_factor: i64,
     now: Timestamp,
 ) -> Vec<(u64, &'static str, String)> {
     let first_line = rows.first().map_or(0, |row| row.line);
@@ -92,7 +104,7 @@ pub(super) fn find(
             status: old_status,
         });
         let line = lines.get(&Some(&*fields.sku)).copied();
-        for (kind, example) in compare(old, Offer { fields, status }, code, now) {
+        for (kind, example) in compare(old, Offer { fields, status }, code, max_price_factor, now) {
             found.push((line.unwrap_or(first_line), kind, example));
         }
     }
@@ -103,6 +115,7 @@ fn compare(
     old: Option<Offer<'_>>,
     new: Offer<'_>,
     code: &str,
+    max_price_factor: i64,
     now: Timestamp,
 ) -> Vec<(&'static str, String)> {
     let mut found = Vec::new();
@@ -137,7 +150,7 @@ fn compare(
         [old.fields.regular_price, new.fields.regular_price],
     ];
     let is_jump = |&[before, after]: &[i64; 2]| {
-        let limit = before.min(after).saturating_mul(MAX_PRICE_FACTOR);
+        let limit = before.min(after).saturating_mul(max_price_factor);
         before.max(after) > limit && before > 0 && !is_free(new, after)
     };
     if let Some(amounts) = changes.into_iter().find(is_jump) {

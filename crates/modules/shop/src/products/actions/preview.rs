@@ -34,14 +34,14 @@ pub(crate) struct ActionPreview {
     changes: Vec<CatalogChange>,
     /// The first 100 skipped changes.
     skips: Vec<SkippedChange>,
-    /// Changes that are valid, but often a mistake.
+    /// Changes that are valid, but often a mistake. An undo has none, because it only brings back earlier values.
     warnings: Vec<ActionWarning>,
 }
 
 /// All warnings of one kind.
 #[derive(Serialize, ToSchema)]
 struct ActionWarning {
-    /// `price_jump`, `zero_price` or `removed_sale`, as for an import.
+    /// `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half.
     kind: String,
     /// Explanation, as a sentence.
     message: String,
@@ -73,6 +73,13 @@ impl Products {
             }
             for planned in self.plan_batch(&selection.task, &ids).await? {
                 last = Some(planned.product_id);
+                if !selection.task.is_undo()
+                    && let Some(Step::Write { current, write }) = &planned.step
+                {
+                    for warning in surprising_prices(current, write, preview.previewed_at) {
+                        preview.warn(warning);
+                    }
+                }
                 preview.add(planned);
             }
         }
@@ -85,11 +92,8 @@ impl ActionPreview {
         self.changed += i64::from(planned.step.is_some());
         self.skipped += i64::from(!planned.skips.is_empty());
         match &planned.step {
-            Some(Step::Write { current, write }) => {
+            Some(Step::Write { write, .. }) => {
                 self.changed_variants += write.variants.len() + write.removed.len();
-                for warning in surprising_prices(current, write, self.previewed_at) {
-                    self.warn(warning);
-                }
             }
             Some(Step::Delete(product)) => self.changed_variants += product.variants.len(),
             Some(Step::Category(_)) | None => {}
