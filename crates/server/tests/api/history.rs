@@ -277,6 +277,10 @@ async fn a_bulk_change_skips_what_its_preview_did_not_show(shop: Shop) {
         each(&action["skips"], "/reason"),
         json!(["changed", "refused"])
     );
+    assert_eq!(
+        action["skips"][1]["detail"],
+        "Its price would be negative or too high."
+    );
     assert_eq!(action["progress"]["skipped"], 2);
     assert_eq!(
         shop.variants("/regular_price").await,

@@ -3,6 +3,7 @@
 mod alerts;
 mod audits;
 mod backup;
+mod bulk_changes;
 mod check;
 mod cleanup;
 mod commands;

@@ -185,7 +185,7 @@ impl Batch {
             (_, None) => planned.skip(SkipReason::Missing),
             (Operation::Edit(edit), Some(product)) => self.plan_edit(edit, product, planned)?,
             (_, Some(product)) if self.is_unseen(product.revision) => {
-                planned.skip(SkipReason::Changed)
+                planned.skip(SkipReason::Changed);
             }
             (_, Some(product)) => plan_deletion(product, stocked, planned),
         }
@@ -236,12 +236,12 @@ impl Batch {
         let Some(oldest) = item.changes.last() else {
             planned.refuse(
                 SkipReason::Missing,
-                "the action did not change this product",
+                "The action did not change this product.",
             );
             return Ok(());
         };
         if item.changes.iter().any(|change| change.diff.is_empty()) {
-            planned.refuse(SkipReason::Irreversible, "its history is damaged");
+            planned.refuse(SkipReason::Irreversible, "Its history cannot be read.");
             return Ok(());
         }
         if let Some(key) = &oldest.subject.category {
@@ -257,7 +257,7 @@ impl Batch {
                 None => planned.skip(SkipReason::Expired),
                 // It was restored and deleted again.
                 Some(remains) if remains.revision.version != oldest.version => {
-                    planned.skip(SkipReason::Changed)
+                    planned.skip(SkipReason::Changed);
                 }
                 Some(remains) => planned.step = self.plan_restore(remains, oldest)?,
             },

@@ -180,7 +180,7 @@ impl Edit {
     fn check(&self, errors: &mut Vec<FieldError>) {
         match self {
             Self::Prices(PriceEdit::Set(amount)) => {
-                check_amount(errors, "/operation/amount", *amount)
+                check_amount(errors, "/operation/amount", *amount);
             }
             Self::Prices(PriceEdit::Scale(change)) if *change < -WHOLE => {
                 reject(errors, "/operation/basis_points", "must be at least -10000");

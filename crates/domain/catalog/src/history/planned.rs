@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 
 use super::diff::{Diff, Values, category_values};
 use super::{CatalogChange, ChangeKind, ChangeSubject, FieldDiff};
-use crate::{CatalogError, Category, CategoryEdit, Product, Write};
+use crate::{CatalogError, Category, CategoryEdit, FieldError, Product, Write};
 
 /// The plan for one product, or for the category that an undo concerns.
 #[derive(Debug, Default)]
@@ -91,6 +91,8 @@ pub enum SkipReason {
     Expired,
     /// This kind of change cannot be undone.
     Irreversible,
+    /// It was locked, or the database has failed to write it. Another attempt can succeed.
+    Failed,
     /// The write is invalid, or the stock does not allow it.
     Refused,
 }
@@ -98,18 +100,27 @@ pub enum SkipReason {
 impl SkipReason {
     const fn detail(self) -> &'static str {
         match self {
-            Self::Changed => "It has been changed since.",
+            Self::Changed => "It was changed in the meantime, and that change is kept.",
             Self::Missing => "It no longer exists.",
-            Self::HasStock => "Removing it would write off its stock.",
+            Self::HasStock => "It still has stock, which would be written off.",
             Self::SkuTaken => "Its SKU is in use.",
             Self::Expired => "It was deleted more than 30 days ago.",
             Self::Irreversible => "This change cannot be undone.",
+            Self::Failed => "It could not be saved because of a technical problem. Try again later.",
             Self::Refused => "It cannot be changed.",
         }
     }
 }
 
 impl Planned {
+    /// Creates the empty plan of a product that could not be read.
+    pub fn unread(product_id: Uuid) -> Self {
+        Self {
+            product_id,
+            ..Self::default()
+        }
+    }
+
     /// Describes the step for a preview.
     pub fn change(&self) -> Option<CatalogChange> {
         let (kind, diff) = match self.step.as_ref()? {
@@ -135,39 +146,45 @@ impl Planned {
         })
     }
 
-    /// Gives up the whole step. `cause` is a clause such as "units are reserved".
-    pub fn refuse(&mut self, reason: SkipReason, cause: &str) {
+    /// Gives up the whole step.
+    pub fn skip(&mut self, reason: SkipReason) {
+        self.refuse(reason, reason.detail());
+    }
+
+    /// Like [`Planned::skip`], with a more specific sentence for the merchant.
+    pub fn refuse(&mut self, reason: SkipReason, detail: &str) {
         self.step = None;
         self.skips = vec![SkippedChange {
-            detail: format!("It cannot be changed: {cause}."),
+            detail: detail.to_owned(),
             ..self.skipped(reason)
         }];
     }
 
-    /// Like [`Planned::refuse`], for an error of the catalog.
+    /// Like [`Planned::skip`], for an error of the catalog.
     pub fn fail(&mut self, error: &CatalogError) {
-        match error {
-            CatalogError::SkuTaken { .. } => self.refuse(SkipReason::SkuTaken, &error.to_string()),
-            CatalogError::Invalid(errors) if !errors.is_empty() => {
-                let field = errors[0].pointer.trim_start_matches('/');
-                self.refuse(
-                    SkipReason::Refused,
-                    &format!("`{field}` {}", errors[0].message),
-                );
+        let detail = match error {
+            CatalogError::SkuTaken { sku, .. } => {
+                let detail = format!("Another variant now has the SKU {sku}.");
+                return self.refuse(SkipReason::SkuTaken, &detail);
             }
-            _ => self.refuse(SkipReason::Refused, &error.to_string()),
-        }
+            CatalogError::SlugTaken { slug, .. } => {
+                format!("Another product now has the web address {slug}.")
+            }
+            CatalogError::Unreadable(_) => "Its stored data is damaged.".to_owned(),
+            CatalogError::Invalid(errors) if !errors.is_empty() => describe_invalid(&errors[0]),
+            _ => format!("It cannot be changed, because {error}."),
+        };
+        self.refuse(SkipReason::Refused, &detail);
     }
 
-    /// Whether nothing was written, for a reason that the task's other products may remove.
+    /// Whether nothing was written, for a reason that can be gone once the task's other products are done.
     pub(super) fn is_refused(&self) -> bool {
-        self.skips
-            .iter()
-            .any(|skip| matches!(skip.reason, SkipReason::Refused | SkipReason::SkuTaken))
-    }
-
-    pub(super) fn skip(&mut self, reason: SkipReason) {
-        self.skips = vec![self.skipped(reason)];
+        self.skips.iter().any(|skip| {
+            matches!(
+                skip.reason,
+                SkipReason::Refused | SkipReason::SkuTaken | SkipReason::Failed
+            )
+        })
     }
 
     pub(super) fn skip_field(&mut self, reason: SkipReason, diff: &FieldDiff) {
@@ -189,6 +206,14 @@ impl Planned {
             reason,
             detail: reason.detail().to_owned(),
         }
+    }
+}
+
+/// Describes an invalid field without its JSON Pointer, because the merchant has sent no document.
+fn describe_invalid(error: &FieldError) -> String {
+    match error.pointer.split('/').nth(1).unwrap_or("values") {
+        "regular_price" => "Its price would be negative or too high.".to_owned(),
+        field => format!("Its {} {}.", field.replace('_', " "), error.message),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Runs bulk changes and undos. The catalog plans their steps and keeps their positions, and this file applies them with the stock.
 //!
 //! Products that do not concern the stock share a transaction. If that fails, each of them is planned again and written alone, so one
-//! locked or invalid product cannot hold up the others.
+//! locked, invalid or damaged product cannot hold up the others. Only an outage of the whole database makes a run wait.
 
 pub(crate) mod preview;
 
@@ -14,7 +14,7 @@ use stanchion_catalog::history::{Planned, Run, SkipReason, Step, Task};
 use stanchion_catalog::{CatalogError, Precondition, Write};
 use stanchion_guard::Switch;
 use stanchion_kernel::Uuid;
-use stanchion_stock::StockRow;
+use stanchion_stock::{Refusal, StockError, StockRow};
 use stanchion_store::{StoreError, Tx};
 
 use super::save::stale;
@@ -66,11 +66,11 @@ impl Products {
             let products = self.acting(run.action.clone());
             match Box::pin(products.continue_run(run)).await {
                 Ok(()) => has_progress = true,
-                Err(error) if error.is_conflict() => {
-                    tracing::debug!(%action, "leaving an action to another server")
+                Err(error) if is_contention(&error) => {
+                    tracing::debug!(%error, %action, "an action is busy, probably on another server");
                 }
                 Err(error) => {
-                    tracing::warn!(%error, %action, "cannot continue an action, and will try again")
+                    tracing::warn!(%error, %action, "cannot continue an action, and will try again");
                 }
             }
         }
@@ -82,15 +82,16 @@ impl Products {
         if ids.is_empty() {
             return self.commit_steps(&mut run, &[]).await?;
         }
-        let batch = self.plan_batch(&run.task, &ids).await?;
+        let Ok(batch) = self.plan_batch(&run.task, &ids).await else {
+            return self.isolate_failure(&mut run, &ids).await;
+        };
         let groups: Vec<&[Planned]> = batch
             .chunk_by(|one, next| can_share(one) && can_share(next))
             .collect();
         for group in groups {
             if self.commit_steps(&mut run, group).await?.is_err() {
-                for planned in group {
-                    self.commit_alone(&mut run, planned.product_id).await?;
-                }
+                let ids: Vec<Uuid> = group.iter().map(|planned| planned.product_id).collect();
+                return self.isolate_failure(&mut run, &ids).await;
             }
         }
         Ok(())
@@ -112,41 +113,46 @@ impl Products {
         Ok(batch.plan(&stocked))
     }
 
-    /// Writes one product, or else records why that is impossible.
-    async fn commit_alone(&self, run: &mut Run, id: Uuid) -> Result<(), ShopError> {
+    /// Writes a run's next products one by one. It skips the first that fails and stops there, so that the other runs get their turn.
+    async fn isolate_failure(&self, run: &mut Run, ids: &[Uuid]) -> Result<(), ShopError> {
+        for &id in ids {
+            if let Some((mut planned, error)) = self.commit_alone(run, id).await? {
+                explain(&mut planned, &error);
+                return self.commit_steps(run, &[planned]).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes one product. If that is impossible although the database works, it returns the plan with its error.
+    async fn commit_alone(
+        &self,
+        run: &mut Run,
+        id: Uuid,
+    ) -> Result<Option<(Planned, ShopError)>, ShopError> {
         let mut attempts = 1..ATTEMPTS;
         loop {
-            let mut planned = self
-                .plan_batch(&run.task, &[id])
-                .await?
-                .pop()
-                .ok_or_else(stale)?;
+            let planned = match self.plan_batch(&run.task, &[id]).await {
+                Ok(mut batch) => batch.pop().ok_or_else(stale)?,
+                Err(error) if is_outage(&error) => return Err(error),
+                Err(error) => return Ok(Some((Planned::unread(id), error))),
+            };
             let Err(error) = self.commit_steps(run, slice::from_ref(&planned)).await? else {
-                return Ok(());
+                return Ok(None);
             };
             if is_contention(&error) {
                 if attempts.next().is_some() {
                     continue;
                 }
-                planned.refuse(
-                    SkipReason::Refused,
-                    "another client has locked it, or keeps changing it",
-                );
-            } else if error.of_store().is_some() {
+            } else if is_outage(&error) {
                 return Err(error);
-            } else if let ShopError::Catalog(error) = &error {
-                planned.fail(error);
-            } else if matches!(error, ShopError::WriteOffForbidden(_)) {
-                planned.refuse(SkipReason::HasStock, "that would write off stock");
-            } else {
-                planned.refuse(SkipReason::Refused, &error.to_string());
             }
-            return self.commit_steps(run, &[planned]).await?;
+            return Ok(Some((planned, error)));
         }
     }
 
-    /// Applies the steps of a run's next products and moves the run past them, all or nothing. The inner error comes from a step. After the
-    /// outer one, the run's position is unknown and must be read again.
+    /// Applies the steps of a run's next products and moves the run past them, all or nothing. The inner error can be a product's fault.
+    /// The outer one concerns the run itself, for example because another server has moved it.
     async fn commit_steps(
         &self,
         run: &mut Run,
@@ -173,8 +179,8 @@ impl Products {
             WriteOff::Forbidden
         };
         let mut tx = self.begin().await?;
-        let advanced = self.catalog.advance_run(&mut tx, run, group).await?;
         tx.shorten_lock_timeout().await?;
+        let advanced = self.catalog.advance_run(&mut tx, run, group).await?;
         let mut written = match Box::pin(self.apply_steps(&mut tx, &steps, write_off)).await {
             Ok(bundles) => bundles,
             Err(error) => {
@@ -182,7 +188,10 @@ impl Products {
                 return Ok(Err(error));
             }
         };
-        tx.commit().await?;
+        // If the commit has succeeded after all, the next attempt fails at the run's position.
+        if let Err(error) = tx.commit().await {
+            return Ok(Err(error.into()));
+        }
         *run = advanced;
         for step in steps {
             if let Step::Write { current, .. } | Step::Delete(current) = step {
@@ -248,5 +257,42 @@ fn is_contention(error: &ShopError) -> bool {
     ) || matches!(
         error,
         ShopError::Catalog(CatalogError::Changed { .. } | CatalogError::NotFound)
+            | ShopError::Stock(StockError::Busy { .. } | StockError::Contended { .. })
     )
+}
+
+/// Whether any other product would fail too, so that the run must wait. A single product can be the cause of a statement timeout.
+fn is_outage(error: &ShopError) -> bool {
+    error
+        .of_store()
+        .is_some_and(|error| error.is_transient() && !matches!(error, StoreError::StatementTimeout))
+}
+
+/// Skips a product, and tells the merchant why.
+fn explain(planned: &mut Planned, error: &ShopError) {
+    if is_contention(error) {
+        let detail = "Someone else was changing it at the same time. Try again later.";
+        return planned.refuse(SkipReason::Failed, detail);
+    }
+    if error.of_store().is_some() {
+        tracing::error!(%error, product = %planned.product_id, "an action skips a product");
+        return planned.skip(SkipReason::Failed);
+    }
+    let unshipped = |sku: &str| format!("An order of {sku} has not been shipped yet.");
+    let detail = match error {
+        ShopError::Catalog(error) => return planned.fail(error),
+        ShopError::WriteOffForbidden(_) => return planned.skip(SkipReason::HasStock),
+        ShopError::Unshipped(sku) => unshipped(sku),
+        ShopError::Stock(StockError::Refused(Refusal::Unshipped { current, .. })) => {
+            unshipped(&current.sku)
+        }
+        ShopError::Stock(StockError::Reserved { current, .. }) => {
+            format!("{} is in a customer's cart. Try again later.", current.sku)
+        }
+        ShopError::Stock(StockError::Refused(Refusal::IsComponent { sku, .. })) => {
+            format!("{sku} is part of a bundle. Remove it from the bundle first.")
+        }
+        _ => format!("It cannot be changed, because {error}."),
+    };
+    planned.refuse(SkipReason::Refused, &detail);
 }
