@@ -120,7 +120,7 @@ impl Accepted<'_> {
         let write = self.write;
         let mut record = write.record.clone()?;
         if write.fields.slug.is_empty() && !write.adds_product() {
-            Arc::make_mut(&mut record).diff.set_slug(&self.saved.slug);
+            Arc::make_mut(&mut record).set_slug(&self.saved.slug);
         }
         Some(Entry {
             product_id: write.id,

@@ -154,6 +154,11 @@ impl Diff {
         for new in &write.variants {
             let variant = Some((new.id, new.fields.sku.as_str()));
             match &new.before {
+                // This is by far the most frequent change, so it avoids converting both variants to JSON.
+                Some(before) if differs_only_in_price(before, &new.fields) => {
+                    let prices = [before, &new.fields].map(|fields| json!(fields.regular_price));
+                    diff.push(variant, "regular_price", &prices[0], &prices[1]);
+                }
                 Some(before) => diff.compare(variant, &flatten(before), &flatten(&new.fields)),
                 None => diff.push(variant, VARIANT, &Value::Null, &json!(new.fields)),
             }
@@ -203,13 +208,6 @@ impl Diff {
             }
         }
         diff
-    }
-
-    /// Fills in the slug that the database has chosen in place of a cleared one.
-    pub(crate) fn set_slug(&mut self, slug: &str) {
-        if let Some(diff) = self.fields.iter_mut().find(|diff| diff.field == "slug") {
-            diff.after = slug.into();
-        }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -298,25 +296,70 @@ pub(super) fn category_values(category: Option<&Category>) -> Values {
 }
 
 /// Hashes a product's values. It leaves out the slug and the links to images, which the server fills in afterwards.
+///
+/// The hashes are stored, so a field that a later release adds must change them only if it is set.
 pub(super) fn fingerprint<'a>(
     fields: &ProductFields,
     variants: impl Iterator<Item = &'a VariantFields>,
 ) -> String {
-    let fields = ProductFields {
-        slug: String::new(),
-        ..fields.clone()
-    };
-    let mut variants: Vec<_> = variants.map(comparable).collect();
+    let ProductFields {
+        name,
+        description,
+        description_html,
+        seo_title,
+        seo_description,
+        status,
+        categories,
+        options,
+        attributes,
+        private_attributes,
+        slug: _,
+        origin: _,
+    } = fields;
+    let texts = (name, description, description_html, seo_title, seo_description);
+    let others = (status, categories, options, attributes, private_attributes);
+    let mut variants: Vec<_> = variants.collect();
     variants.sort_unstable_by(|one, other| one.sku.cmp(&other.sku));
-    let text = crate::sql::json(&(fields, variants));
+    let variants: Vec<_> = variants
+        .into_iter()
+        .map(|variant| (variant.regular_price, details(variant)))
+        .collect();
+    let text = crate::sql::json(&(texts, others, variants));
     blake3::hash(text.as_bytes()).to_hex()[..16].to_owned()
 }
 
-/// Returns a variant without the fields that an import keeps changing after it has added the variant.
-pub(super) fn comparable(fields: &VariantFields) -> VariantFields {
-    VariantFields {
-        image_ids: Vec::new(),
-        origin: Origin::new(),
-        ..fields.clone()
-    }
+/// Compares two variants without the fields that an import keeps changing after it has added a variant.
+pub(super) fn is_same_variant<'a>(one: &'a VariantFields, other: &'a VariantFields) -> bool {
+    one.regular_price == other.regular_price && details(one) == details(other)
+}
+
+fn differs_only_in_price<'a>(one: &'a VariantFields, other: &'a VariantFields) -> bool {
+    one.image_ids == other.image_ids && details(one) == details(other)
+}
+
+/// Borrows a variant's values, apart from its regular price and its images. They are part of the [`fingerprint`].
+fn details(fields: &VariantFields) -> impl Serialize + PartialEq {
+    let VariantFields {
+        sku,
+        options,
+        position,
+        enabled,
+        description,
+        sale,
+        cost,
+        barcode,
+        weight_grams,
+        track_stock,
+        components,
+        attributes,
+        private_attributes,
+        regular_price: _,
+        image_ids: _,
+        origin: _,
+    } = fields;
+    (
+        (sku, options, position, enabled, description, sale, cost),
+        (barcode, weight_grams, track_stock, components),
+        (attributes, private_attributes),
+    )
 }

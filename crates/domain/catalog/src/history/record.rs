@@ -30,7 +30,19 @@ pub(crate) struct Record {
     kind: ChangeKind,
     category: Option<String>,
     name: String,
-    pub(crate) diff: Private<Diff>,
+    /// The [`Diff`] as JSON. It is serialized before the transaction begins, because SQLite has only one writer.
+    diff: Private<String>,
+}
+
+impl Record {
+    /// Fills in the slug that the database has chosen in place of a cleared one.
+    pub(crate) fn set_slug(&mut self, slug: &str) {
+        let mut diff: Diff = serde_json::from_str(&self.diff.0).expect("a serialized diff");
+        if let Some(field) = diff.fields.iter_mut().find(|field| field.field == "slug") {
+            field.after = slug.into();
+        }
+        self.diff = Private(json(&diff));
+    }
 }
 
 /// A record with its key.
@@ -46,7 +58,7 @@ impl Catalog {
         if self.action.is_some() {
             let diff = Diff::of_write(current, &write);
             write.record =
-                self.new_record(ChangeKind::of_write(&write), None, &write.fields.name, diff);
+                self.new_record(ChangeKind::of_write(&write), None, &write.fields.name, &diff);
         }
         write
     }
@@ -60,7 +72,7 @@ impl Catalog {
         kind: ChangeKind,
         diff: Diff,
     ) -> Result<(), StoreError> {
-        let Some(record) = self.new_record(kind, None, &product.fields.name, diff) else {
+        let Some(record) = self.new_record(kind, None, &product.fields.name, &diff) else {
             return Ok(());
         };
         let entry = Entry {
@@ -81,7 +93,7 @@ impl Catalog {
         let kind = ChangeKind::between(before.is_some(), after.is_some());
         let diff = Diff::between(&category_values(before), &category_values(after));
         let record = after.or(before).and_then(|category| {
-            self.new_record(kind, Some(category.key.clone()), &category.name, diff)
+            self.new_record(kind, Some(category.key.clone()), &category.name, &diff)
         });
         let Some(record) = record else {
             return Ok(());
@@ -99,7 +111,7 @@ impl Catalog {
         kind: ChangeKind,
         category: Option<String>,
         name: &str,
-        diff: Diff,
+        diff: &Diff,
     ) -> Option<Arc<Record>> {
         let action = self.action.clone().filter(|_| !diff.is_empty())?;
         Some(Arc::new(Record {
@@ -107,7 +119,7 @@ impl Catalog {
             kind,
             category,
             name: name.to_owned(),
-            diff: Private(diff),
+            diff: Private(json(diff)),
         }))
     }
 }
@@ -132,17 +144,17 @@ pub(crate) async fn insert(
                 .bind(column(&entries, |entry| entry.record.action.id))
                 .bind(column(&entries, |entry| entry.record.action.kind.as_str()))
                 .bind(column(&entries, |entry| {
-                    entry.record.action.author.id.clone()
+                    entry.record.action.author.id.as_str()
                 }))
                 .bind(column(&entries, |entry| {
-                    entry.record.action.author.name.clone()
+                    entry.record.action.author.name.as_str()
                 }))
                 .bind(column(&entries, |entry| entry.product_id))
                 .bind(column(&entries, |entry| entry.version))
                 .bind(column(&entries, |entry| entry.record.kind.as_str()))
-                .bind(column(&entries, |entry| entry.record.category.clone()))
-                .bind(column(&entries, |entry| entry.record.name.clone()))
-                .bind(column(&entries, |entry| json(&entry.record.diff)));
+                .bind(column(&entries, |entry| entry.record.category.as_deref()))
+                .bind(column(&entries, |entry| entry.record.name.as_str()))
+                .bind(column(&entries, |entry| entry.record.diff.as_str()));
             let inserted = query.execute(tx.postgres()?);
             postgres.timed(NAME, inserted).await?;
             Ok(())
@@ -179,13 +191,13 @@ pub(crate) fn insert_on_sqlite(
             record.kind.as_str(),
             &record.category,
             &record.name,
-            json(&record.diff),
+            record.diff.as_str(),
         );
         CHANGE_SQLITE.execute(connection, values)?;
     }
     Ok(())
 }
 
-fn column<T>(entries: &[Entry], value: impl Fn(&Entry) -> T) -> Vec<T> {
+fn column<'a, T>(entries: &'a [Entry], value: impl Fn(&'a Entry) -> T) -> Vec<T> {
     entries.iter().map(value).collect()
 }

@@ -9,7 +9,7 @@ use std::mem::take;
 use stanchion_kernel::{Uuid, json};
 
 use super::diff::{
-    Diff, IMAGES, VARIANT, Values, category_values, comparable, flatten, unflatten, value_of,
+    Diff, IMAGES, VARIANT, Values, category_values, flatten, is_same_variant, unflatten, value_of,
 };
 use super::reads::Recorded;
 use super::{CategoryStep, ChangeKind, FieldDiff, Planned, SkipReason, Step};
@@ -75,7 +75,7 @@ pub(super) fn revert_product(
             Some(_) if was_removed => {}
             Some(at) if was_added => {
                 let added: VariantFields = json::from_value(&first.after)?;
-                if comparable(&added) != comparable(&variants[at].fields) {
+                if !is_same_variant(&added, &variants[at].fields) {
                     planned.skip_field(SkipReason::Changed, first);
                 } else if stocked.contains(&added.sku) {
                     planned.skip_field(SkipReason::HasStock, first);
