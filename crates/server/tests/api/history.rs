@@ -19,6 +19,7 @@ on_both_databases! {
     deleted_products_are_restored_unless_their_skus_are_in_use
     changes_of_variants_and_categories_are_undone
     a_preview_warns_of_a_price_jump_but_not_of_its_undo
+    the_history_of_a_later_release_is_tolerated
     invalid_actions_are_rejected
     a_sale_shows_the_lowest_prior_price_if_it_is_known
 }
@@ -457,6 +458,28 @@ async fn a_preview_warns_of_a_price_jump_but_not_of_its_undo(shop: Shop) {
     let preview = shop.preview(&undoing(&mistake)).await;
     assert_eq!(preview["changed"], 1);
     assert_eq!(preview["warnings"], json!([]));
+}
+
+async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {
+    let id = shop.create("a", json!({"seo_title": "Lamp", "cost": 5})).await;
+    let delete = json!({"operation": {"type": "delete"}, "product_ids": [id]});
+    let deletion = shop.run(delete.clone()).await;
+    shop.execute("UPDATE stanchion_catalog.changes SET diff = replace(replace(diff, 'seo_title', 'motto'), 'cost', 'duty')")
+        .await;
+    let restore = shop.undo(&deletion).await;
+    assert_eq!(each(&restore["skips"], "/field"), json!(["motto"]));
+
+    shop.execute("UPDATE stanchion_catalog.run_items SET skips = replace(skips, 'irreversible', 'embargo')")
+        .await;
+    let path = format!("/v1/actions/{}/skipped", id_of(&restore));
+    assert_eq!(shop.get(&path).await["items"][0]["reason"], "refused");
+
+    assert_eq!(shop.post("/v1/actions", &delete).status().await, 202);
+    shop.execute("UPDATE stanchion_catalog.runs SET task = replace(task, 'unchanged_since', 'only_in_market')")
+        .await;
+    shop.finish().await;
+    assert_eq!(shop.last_action().await["progress"]["finished"], false);
+    assert_eq!(shop.variants("/sku").await, json!(["a"]));
 }
 
 async fn invalid_actions_are_rejected(shop: Shop) {

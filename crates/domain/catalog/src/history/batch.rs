@@ -229,10 +229,19 @@ impl Batch {
 
     fn plan_undo(
         &self,
-        item: Item,
+        mut item: Item,
         stocked: &HashSet<String>,
         planned: &mut Planned,
     ) -> Result<(), CatalogError> {
+        for change in &mut item.changes {
+            if change.diff.is_empty() {
+                planned.refuse(SkipReason::Irreversible, "Its history cannot be read.");
+                return Ok(());
+            }
+            if change.subject.category.is_none() {
+                undo::skip_irreversible(&mut change.diff, planned);
+            }
+        }
         let Some(oldest) = item.changes.last() else {
             planned.refuse(
                 SkipReason::Missing,
@@ -240,10 +249,6 @@ impl Batch {
             );
             return Ok(());
         };
-        if item.changes.iter().any(|change| change.diff.is_empty()) {
-            planned.refuse(SkipReason::Irreversible, "Its history cannot be read.");
-            return Ok(());
-        }
         if let Some(key) = &oldest.subject.category {
             let current = self.categories.iter().find(|category| category.key == *key);
             undo::revert_category(key, current, oldest, planned);

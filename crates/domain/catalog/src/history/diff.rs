@@ -16,7 +16,7 @@ use crate::{
 /// The field that stands for a whole variant.
 pub(super) const VARIANT: &str = "variant";
 /// The field that stands for a product's images.
-pub(super) const IMAGES: &str = "images";
+const IMAGES: &str = "images";
 /// Maps whose entries count as fields, so that an edit of one attribute does not block the undo of another.
 const NESTED: [&str; 2] = ["attributes", "private_attributes"];
 

@@ -94,6 +94,7 @@ pub enum SkipReason {
     /// It was locked, or the database has failed to write it. Another attempt can succeed.
     Failed,
     /// The write is invalid, or the stock does not allow it.
+    #[serde(other)]
     Refused,
 }
 

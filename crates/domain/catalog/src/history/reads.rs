@@ -50,7 +50,7 @@ pub struct ActionView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub example: Option<ChangeSubject>,
-    /// The operation of a bulk change or an undo.
+    /// The operation of a bulk change or an undo; missing if only a later release knows it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub operation: Option<BulkOperation>,

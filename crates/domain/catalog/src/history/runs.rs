@@ -64,7 +64,10 @@ pub(crate) static ADVANCE: Sql = Sql::new(
 );
 
 /// A bulk change or an undo, without its products.
+///
+/// A field from a later release could narrow the task, so a server that does not know all fields must not run it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Task {
     /// Whether it may delete products that have units. An undo never may.
     pub can_write_off: bool,
@@ -324,13 +327,15 @@ pub(super) fn read_task(row: &Row<'_>) -> Result<Option<Task>, StoreError> {
 }
 
 fn read_run(row: &Row<'_>) -> Result<Option<Run>, StoreError> {
-    let Some(task) = read_task(row)? else {
+    let phase: String = row.get("phase")?;
+    let is_known_phase = phase == FIRST_PASS || phase == SECOND_PASS;
+    let Some(task) = read_task(row)?.filter(|_| is_known_phase) else {
         return Ok(None);
     };
     Ok(Some(Run {
         action: read_action(row)?,
         task,
-        phase: row.get("phase")?,
+        phase,
         next_id: row.get("next_id")?,
     }))
 }

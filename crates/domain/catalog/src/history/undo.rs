@@ -5,11 +5,13 @@
 
 use std::collections::HashSet;
 use std::mem::take;
+use std::sync::LazyLock;
 
 use stanchion_kernel::{Uuid, json};
+use utoipa::PartialSchema;
 
 use super::diff::{
-    Diff, IMAGES, VARIANT, Values, category_values, flatten, is_same_variant, unflatten, value_of,
+    Diff, VARIANT, Values, category_values, flatten, is_same_variant, unflatten, value_of,
 };
 use super::reads::Recorded;
 use super::{CategoryStep, ChangeKind, FieldDiff, Planned, SkipReason, Step};
@@ -17,6 +19,38 @@ use crate::{CatalogError, Category, ProductFields, ProductInput, VariantFields, 
 
 /// Two forms of one text, which must not be reverted separately.
 const DESCRIPTIONS: [&str; 2] = ["description", "description_html"];
+
+static PRODUCT_FIELDS: LazyLock<HashSet<String>> = LazyLock::new(field_names::<ProductFields>);
+static VARIANT_FIELDS: LazyLock<HashSet<String>> = LazyLock::new(field_names::<VariantFields>);
+
+fn field_names<T: PartialSchema>() -> HashSet<String> {
+    let schema = serde_json::json!(T::schema());
+    let fields = schema["properties"].as_object().expect("a struct");
+    fields.keys().cloned().collect()
+}
+
+/// Removes and reports the parts of a product's change that no write can revert: its images, and fields that only a later release knows.
+pub(super) fn skip_irreversible(diff: &mut Diff, planned: &mut Planned) {
+    diff.fields.retain_mut(|diff| {
+        if diff.field == VARIANT {
+            // The variant can still be added or removed.
+            let variant = diff.before.as_object_mut().or(diff.after.as_object_mut());
+            if let Some(fields) = variant {
+                fields.retain(|name, _| VARIANT_FIELDS.contains(name));
+            }
+            return true;
+        }
+        let name = diff.field.split('.').next().unwrap_or_default();
+        let is_known = match diff.variant_id {
+            Some(_) => VARIANT_FIELDS.contains(name),
+            None => PRODUCT_FIELDS.contains(name),
+        };
+        if !is_known {
+            planned.skip_field(SkipReason::Irreversible, diff);
+        }
+        is_known
+    });
+}
 
 /// Returns a deleted product as it was.
 pub(super) fn restore(id: Uuid, diff: &Diff) -> Result<ProductInput, CatalogError> {
@@ -133,9 +167,7 @@ fn revert(mut values: Values, fields: &[FieldDiff], planned: &mut Planned) -> Va
         .iter()
         .any(|diff| is_description(diff) && has_changed(&values, diff));
     for diff in fields {
-        if diff.field == IMAGES {
-            planned.skip_field(SkipReason::Irreversible, diff);
-        } else if has_changed(&values, diff) || (keeps_description && is_description(diff)) {
+        if has_changed(&values, diff) || (keeps_description && is_description(diff)) {
             planned.skip_field(SkipReason::Changed, diff);
         } else if diff.before.is_null() {
             values.remove(&diff.field);
