@@ -230,7 +230,7 @@ async fn check_on_postgres(database: &Database, mut cases: Vec<Case>) {
         (&reads::LOCK, vec![], "products"),
         (&writer::postgres::LOCK, vec![], "products"),
         (&writer::postgres::LOCK, vec!["skip"], "variants_pkey"),
-        (&writer::postgres::REVISE, vec![], "products"),
+        (&writer::postgres::VARIANTS, vec![], "products"),
         (&writer::postgres::REMOVE_VARIANTS, vec![], "variants_pkey"),
     ]);
     for (sql, features, index) in cases {

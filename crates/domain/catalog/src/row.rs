@@ -393,6 +393,11 @@ pub(crate) fn placeholders(dialect: Dialect) -> Vec<(&'static str, String)> {
             .into_iter()
             .zip(for_writes(PRODUCT_COLUMNS, PRODUCT_PARAMETERS, dialect)),
     );
+    let earlier_parameters = match dialect {
+        // That statement also revises the products.
+        Dialect::Postgres => VARIANT_PARAMETERS + 2,
+        Dialect::Sqlite => VARIANT_PARAMETERS,
+    };
     let names = [
         "{variant.columns}",
         "{variant.parameters}",
@@ -402,7 +407,7 @@ pub(crate) fn placeholders(dialect: Dialect) -> Vec<(&'static str, String)> {
     all.extend(
         names
             .into_iter()
-            .zip(for_writes(VARIANT_COLUMNS, VARIANT_PARAMETERS, dialect)),
+            .zip(for_writes(VARIANT_COLUMNS, earlier_parameters, dialect)),
     );
     all
 }

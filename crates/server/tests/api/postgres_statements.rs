@@ -174,12 +174,12 @@ async fn main_routes_need_few_statements_and_no_planning() {
         )
     })
     .await;
-    // The read, BEGIN, the lock timeout, the locks, the product's version, the variant, the history, the change feed, COMMIT.
+    // The read, BEGIN, the lock timeout, the locks, the variant with its product's version, the history, the change feed, COMMIT.
     let reprice = |path: String| (Method::PATCH, path, json!({"regular_price": 200}));
-    shop.expect(9, |n| reprice(format!("/v1/products/{}", id(n + 200))))
+    shop.expect(8, |n| reprice(format!("/v1/products/{}", id(n + 200))))
         .await;
     // The variant's product is looked up first.
-    shop.expect(10, |n| reprice(format!("/v1/variants/{}", id(n + 300))))
+    shop.expect(9, |n| reprice(format!("/v1/variants/{}", id(n + 300))))
         .await;
 
     // The idempotency key, the statuses, BEGIN, the locks, the write, COMMIT.

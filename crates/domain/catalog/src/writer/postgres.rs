@@ -21,13 +21,7 @@ use crate::{CatalogError, Revision, Saved, VariantWrite, Write, categories, pric
 
 pub(crate) static LOCK: Sql = Sql::new("product_lock", include_str!("lock.sql"));
 static PRODUCTS: Sql = Sql::new("product_write", include_str!("products.sql"));
-static VARIANTS: Sql = Sql::new("variant_write", include_str!("variants.sql"));
-/// It computes the same time as [`accept`].
-pub(crate) static REVISE: Sql = Sql::new(
-    "product_write",
-    "UPDATE stanchion_catalog.products SET version = version + 1, updated_at = greatest($2, updated_at + interval '1 microsecond')
-    WHERE id = ANY ((SELECT $1::uuid[])::uuid[])",
-);
+pub(crate) static VARIANTS: Sql = Sql::new("variant_write", include_str!("variants.sql"));
 pub(crate) static REMOVE_VARIANTS: Sql = Sql::new(
     "variant_delete",
     "DELETE FROM stanchion_catalog.variants WHERE id {in ids $1}",
@@ -209,8 +203,7 @@ fn changed_variants(writes: &[Write]) -> (Vec<Uuid>, Vec<Uuid>) {
 
 /// Returns the statements that write a batch, in order and with their names for metrics.
 fn statements<'a>(batch: &'a [Accepted<'_>], now: Timestamp) -> Vec<(&'static str, Query<'a>)> {
-    let (rewritten, revised): (Vec<_>, Vec<_>) =
-        batch.iter().partition(|new| new.rewrites_product());
+    let rewritten: Vec<_> = batch.iter().filter(|new| new.rewrites_product()).collect();
     let replaced = rewritten.iter().filter(|new| !new.write.is_new());
     let replaced: Vec<Uuid> = replaced.map(|new| new.write.id).collect();
     let removed = batch.iter().flat_map(|new| &new.write.removed);
@@ -223,17 +216,12 @@ fn statements<'a>(batch: &'a [Accepted<'_>], now: Timestamp) -> Vec<(&'static st
     if !rewritten.is_empty() {
         statements.push(("product_write", write_products(&rewritten)));
     }
-    if !revised.is_empty() {
-        let ids = of_each(&revised, |new| new.write.id);
-        let revise = sqlx::query(REVISE.postgres()).bind(ids);
-        statements.push(("product_write", revise.bind(now.to_datetime())));
-    }
     if !removed.is_empty() {
         let remove = sqlx::query(REMOVE_VARIANTS.postgres()).bind(json(&removed));
         statements.push(("variant_delete", remove));
     }
     if batch.iter().any(|new| !new.write.variants.is_empty()) {
-        statements.push(("variant_write", write_variants(batch)));
+        statements.push(("variant_write", write_variants(batch, now)));
     }
     statements
 }
@@ -251,7 +239,8 @@ fn write_products<'a>(batch: &[&'a Accepted<'_>]) -> Query<'a> {
     bind_columns(query, PRODUCT_COLUMNS, &fields)
 }
 
-fn write_variants<'a>(batch: &'a [Accepted<'_>]) -> Query<'a> {
+/// Also revises the products that are not rewritten, each of which has a changed variant.
+fn write_variants<'a>(batch: &'a [Accepted<'_>], now: Timestamp) -> Query<'a> {
     let mut rows: Vec<(&Accepted<'_>, &VariantWrite)> = Vec::new();
     for new in batch {
         rows.extend(new.write.variants.iter().map(|variant| (new, variant)));
@@ -263,6 +252,8 @@ fn write_variants<'a>(batch: &'a [Accepted<'_>]) -> Query<'a> {
     {
         rows.sort_by(|(_, one), (_, other)| one.fields.sku.cmp(&other.fields.sku));
     }
+    let revised = batch.iter().filter(|new| !new.rewrites_product());
+    let revised: Vec<Uuid> = revised.map(|new| new.write.id).collect();
     let query = sqlx::query(VARIANTS.postgres())
         .bind(of_each(&rows, |(_, variant)| variant.id))
         .bind(of_each(&rows, |(new, _)| new.write.id))
@@ -270,7 +261,9 @@ fn write_variants<'a>(batch: &'a [Accepted<'_>]) -> Query<'a> {
         .bind(of_each(&rows, |(new, _)| {
             new.saved.updated_at.to_datetime()
         }))
-        .bind(of_each(&rows, |(new, _)| new.saved.currency.clone()));
+        .bind(of_each(&rows, |(new, _)| new.saved.currency.clone()))
+        .bind(revised)
+        .bind(now.to_datetime());
     let fields: Vec<_> = rows.iter().map(|&(_, variant)| &variant.fields).collect();
     bind_columns(query, VARIANT_COLUMNS, &fields)
 }

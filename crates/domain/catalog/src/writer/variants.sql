@@ -1,4 +1,9 @@
 -- Creates or replaces variants of locked products, in the order of the arrays.
+WITH revised AS (
+    -- Nothing else changes in these products, so they need only their next revision. Its time is the one that `accept` computes.
+    UPDATE stanchion_catalog.products SET version = version + 1, updated_at = greatest($7, updated_at + interval '1 microsecond')
+    WHERE id = ANY ((SELECT $6::uuid[])::uuid[])
+)
 INSERT INTO stanchion_catalog.variants (id, product_id, version, created_at, updated_at, currency, {variant.columns})
 SELECT id, product_id, version, updated_at, updated_at, currency, {variant.new}
 FROM unnest($1::uuid[], $2::uuid[], $3::bigint[], $4::timestamptz[], $5::text[], {variant.parameters})
