@@ -1,5 +1,6 @@
 //! The history, bulk changes and undo. These servers run no actions in the background, so each test decides when one continues.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use reqwest::{Method, RequestBuilder, StatusCode};
@@ -7,6 +8,7 @@ use serde_json::{Value, json};
 use stanchion_store::query::Query;
 use stanchion_web::auth::Scope;
 
+use crate::product_saves::PHOTO;
 use crate::world::{Fetch as _, FromWorld, Pending as _, World, each, id_of, merged, product};
 
 on_both_databases! {
@@ -20,9 +22,18 @@ on_both_databases! {
     changes_of_variants_and_categories_are_undone
     a_preview_warns_of_a_price_jump_but_not_of_its_undo
     the_history_of_a_later_release_is_tolerated
+    every_route_that_changes_the_catalog_is_recorded
     invalid_actions_are_rejected
     a_sale_shows_the_lowest_prior_price_if_it_is_known
 }
+
+/// The routes with the scope `catalog:write` that change no product and no category.
+const UNRECORDED: [&str; 4] = [
+    "DELETE /v1/search/misses",
+    "POST /v1/actions/preview",
+    "PUT /v1/search/synonyms",
+    "PUT /v1/shop",
+];
 
 struct Shop {
     world: World,
@@ -480,6 +491,67 @@ async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {
     shop.finish().await;
     assert_eq!(shop.last_action().await["progress"]["finished"], false);
     assert_eq!(shop.variants("/sku").await, json!(["a"]));
+}
+
+async fn every_route_that_changes_the_catalog_is_recorded(shop: Shop) {
+    let id = shop.create("a", json!({})).await;
+    let variant = shop.get("/v1/products/a").await["variants"][0].clone();
+    let new_variant = json!({"variants": [{"sku": "a2", "regular_price": 1}]});
+    let raise = json!({"operation": {"type": "add_to_price", "amount": 1}, "product_ids": [id]});
+    let mut covered = BTreeSet::from(UNRECORDED.map(str::to_owned));
+    let mut image = String::new();
+    for (route, body) in [
+        ("POST /v1/products", product("b", "active")),
+        ("POST /v1/catalog/import", product("c", "active")),
+        ("POST /v1/actions", raise),
+        ("PUT /v1/products/{product}", json!({"name": "Torch"})),
+        ("PATCH /v1/products/{product}", new_variant),
+        ("PUT /v1/variants/{id}", json!({"cost": 1})),
+        ("PATCH /v1/variants/{id}", json!({"cost": 2})),
+        ("DELETE /v1/variants/{id}", Value::Null),
+        ("POST /v1/products/{product}/images", Value::Null),
+        ("PATCH /v1/images/{id}", json!({"alt": "A torch"})),
+        ("DELETE /v1/images/{id}", Value::Null),
+        ("DELETE /v1/products/{product}", Value::Null),
+        ("PUT /v1/categories/{key}", json!({"name": "Tents"})),
+        ("PATCH /v1/categories/{key}", json!({"name": "Tarps"})),
+        ("DELETE /v1/categories/{key}", Value::Null),
+    ] {
+        let (method, path) = route.split_once(' ').expect("a route");
+        let path = path
+            .replace("{product}", "a")
+            .replace("{key}", "tents")
+            .replace("images/{id}", &format!("images/{image}"))
+            .replace("{id}", id_of(&variant));
+        let before = shop.last_action().await;
+        let mut request = shop.request(method.parse().expect("a method"), &path);
+        if path.ends_with("/images") {
+            request = request.header("content-type", "image/jpeg").body(PHOTO);
+        } else if !body.is_null() {
+            request = request.json(&body);
+        }
+        let response = request.read_text().await;
+        if path.ends_with("/images") {
+            let upload: Value = serde_json::from_str(&response).expect("JSON");
+            image = upload["image_id"].as_str().expect(&response).to_owned();
+        }
+        shop.finish().await;
+        let action = shop.last_action().await;
+        assert_ne!(action["id"], before["id"], "{route}: {response}");
+        assert_eq!(action["change_count"], 1, "{route}");
+        covered.insert(route.to_owned());
+    }
+
+    let document = shop.get("/openapi.json").await;
+    for (path, operations) in document["paths"].as_object().expect("paths") {
+        for (method, operation) in operations.as_object().expect("operations") {
+            if method != "get" && operation["security"].to_string().contains("catalog:write") {
+                let route = format!("{} {path}", method.to_uppercase());
+                assert!(covered.remove(route.as_str()), "add {route} to this test");
+            }
+        }
+    }
+    assert!(covered.is_empty(), "{covered:?}");
 }
 
 async fn invalid_actions_are_rejected(shop: Shop) {

@@ -32,7 +32,7 @@ on_both_databases! {
 
 const TEE: &str = "/v1/products/tee";
 const DETAILS: &str = "/v1/products/tee?details=true";
-const PHOTO: &[u8] = include_bytes!("../../../../docs/images/demo-product.jpg");
+pub(crate) const PHOTO: &[u8] = include_bytes!("../../../../docs/images/demo-product.jpg");
 
 /// A server with a shirt in the sizes S and M, with 5 units each. M is disabled.
 struct Shop {
