@@ -4,7 +4,7 @@ use std::path::Path;
 
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 
-use super::release::{RecordedShop, Release};
+use super::release::{RecordedShop, Release, THIS_VERSION};
 use super::shop::{Shop, THIS_BUILD, copy, read_text, serve, stop};
 use crate::process::succeed;
 use crate::site::Site;
@@ -24,11 +24,16 @@ async fn check_migrations(site: Site) {
     let shop = Shop::current(site.migrated().await).await;
     let current = shop.migrations().await;
     for release in Release::all() {
-        for (step, checksum) in &release.shops[shop.database()].migrations {
+        let released = &release.shops[shop.database()].migrations;
+        assert!(
+            release.version != THIS_VERSION || current.len() <= released.len(),
+            "{THIS_VERSION} was released with fewer migrations; set the next version, as docs/releases.md describes"
+        );
+        for (step, checksum) in released {
             assert_eq!(
                 current.get(step),
                 Some(checksum),
-                "`{step}` has changed since {}; add a new migration instead, or see compatibility/README.md if that is a candidate",
+                "`{step}` has changed since {}; add a new migration instead",
                 release.version
             );
         }
