@@ -79,7 +79,7 @@ async fn check_worker(store: &Store, migrations: &[Migrations]) -> Readiness {
 
 fn not_ready(error: &StoreError) -> &'static str {
     tracing::warn!(%error, "not ready");
-    "the database is unavailable, or its schema is outdated"
+    "the database is unavailable, or its schema does not match this release"
 }
 
 /// Creates a router with `/healthz` and `/readyz` for a worker. It is ready while its database is intact, has these migrations and accepts
