@@ -129,7 +129,7 @@ impl Stock {
         }
     }
 
-    /// The same stock, whose movements name this author. A new reservation names none, so that carts stay fast.
+    /// The same stock, whose movements name this author. Do not reserve through it: the fast paths for carts store no author.
     #[must_use]
     pub fn with_author(&self, author: Author) -> Self {
         Self {
@@ -140,9 +140,8 @@ impl Stock {
 
     /// Creates a command of this stock's author.
     fn command(&self, action: Action, key: Option<IdempotencyKey>) -> Command {
-        let is_new_cart = matches!(action, Action::Reserve { .. });
         Command {
-            author: self.author.clone().filter(|_| !is_new_cart),
+            author: self.author.clone(),
             ..Command::new(action, key)
         }
     }

@@ -26,8 +26,11 @@ impl Decider {
         let has_changed = reservation.version != seen.version;
         // The background task has not released it yet. The expiry stays even if the step is refused.
         if reservation.state == State::Held && self.now >= reservation.expires_at {
+            // The command's author has only come across the expiry, and has not caused it.
+            let author = self.author.take();
             self.end(&mut reservation, State::Expired);
             reservation = self.store(reservation);
+            self.author = author;
             if *step == Step::Expire {
                 return Ok(Outcome::Updated(reservation));
             }
