@@ -14,6 +14,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "history",
             sql: include_str!("../migrations/sqlite/0002_history.sql"),
         },
+        Migration {
+            version: 3,
+            name: "publications",
+            sql: include_str!("../migrations/sqlite/0003_publications.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -25,6 +30,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 2,
             name: "history",
             sql: include_str!("../migrations/postgres/0002_history.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "publications",
+            sql: include_str!("../migrations/postgres/0003_publications.sql"),
         },
     ],
 };

@@ -2,8 +2,7 @@
 
 use serde::Serialize;
 use stanchion_catalog::{
-    Audience, Catalog, CatalogError, CategoryLink, Money, PriorPrices, Product, ProductDetails,
-    Variant, VariantView,
+    Audience, Catalog, CatalogError, CategoryLink, Product, ProductDetails, Variant, VariantView,
 };
 use stanchion_stock::{StockRow, Units};
 use stanchion_web::auth::{Caller, Scope};
@@ -57,10 +56,6 @@ pub(crate) struct ProductPage {
 pub(crate) struct PageVariant {
     #[serde(flatten)]
     variant: VariantView,
-    /// During a sale: the lowest price of the 30 days before the sale began. It is missing if the variant is too new to know.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    lowest_prior_price: Option<Money>,
     /// Stock level. A bundle has the worst level of its components.
     availability: Availability,
     /// With `details=true` and the scope `stock:read`: the sellable locations that have units.
@@ -93,10 +88,7 @@ impl ProductPage {
             Some(main) => catalog.category_path(main).await?,
             None => Vec::new(),
         };
-        let prior = catalog
-            .prior_prices(product.variants.iter().collect())
-            .await?;
-        let variants = PageVariant::list(product, &supply, &prior, reader);
+        let variants = PageVariant::list(product, &supply, reader);
         let enabled = variants.iter().filter(|shown| shown.variant.enabled);
         let best = enabled.map(|shown| shown.availability).max();
         Ok(Self {
@@ -110,18 +102,12 @@ impl ProductPage {
 
 impl PageVariant {
     /// Lists the variants that a reader gets. `supply` must contain the product's [`skus`].
-    pub(crate) fn list(
-        product: &Product,
-        supply: &Supply,
-        prior: &PriorPrices,
-        reader: Reader,
-    ) -> Vec<Self> {
+    pub(crate) fn list(product: &Product, supply: &Supply, reader: Reader) -> Vec<Self> {
         let audience = reader.audience();
         let show = |variant: &Variant| {
             let sku = &variant.fields.sku;
             Self {
                 variant: variant.view(audience),
-                lowest_prior_price: prior.get(&variant.id).cloned(),
                 availability: supply.announced(sku, variant.fields.track_stock),
                 locations: (reader == Reader::EditorWithStock)
                     .then(|| VariantStock::list(supply.row(sku))),

@@ -595,6 +595,8 @@ async fn invalid_actions_are_rejected(shop: Shop) {
 
 async fn a_sale_shows_the_lowest_prior_price_if_it_is_known(shop: Shop) {
     shop.create("a", json!({})).await;
+    shop.create("draft", json!({"status": "draft"})).await;
+    shop.create("disabled", json!({"enabled": false})).await;
     let backdate = Query::new(
         "backdate",
         "UPDATE stanchion_catalog.variants SET created_at = now() - $1",
@@ -607,16 +609,23 @@ async fn a_sale_shows_the_lowest_prior_price_if_it_is_known(shop: Shop) {
     shop.create("new", json!({"sale": {"price": 3000}})).await;
     shop.patch("/v1/products/a", json!({"regular_price": 9000}))
         .await;
-    let amount = "/lowest_prior_price/amount";
-    assert_eq!(shop.variants(amount).await, json!([null, null]));
-    shop.patch("/v1/products/a", json!({"sale": {"price": 3000}}))
-        .await;
-    assert_eq!(shop.variants(amount).await, json!([4999, null]));
+    let prior_prices = async || {
+        let path = "/v1/availability?details=true&sku=a&sku=new&sku=draft&sku=disabled";
+        let offers = shop.world.get(path).fetch().ok().await;
+        each(&offers["items"], "/lowest_prior_price/amount")
+    };
+    assert_eq!(prior_prices().await, json!([null, null]));
+    for slug in ["a", "draft", "disabled"] {
+        let variant = json!({"sku": slug, "enabled": true, "sale": {"price": 3000}});
+        let patch = json!({"status": "active", "variants": [variant]});
+        shop.patch(&format!("/v1/products/{slug}"), patch).await;
+    }
+    assert_eq!(prior_prices().await, json!([4999, null, null, null]));
 
-    let offers = shop.get("/v1/availability?sku=a&details=true").await;
-    assert_eq!(each(&offers["items"], amount), json!([4999]));
-    let page = shop.world.get("/v1/products/a").fetch().ok().await;
-    assert_eq!(each(&page["variants"], amount), json!([4999]));
+    // Clients send pages back. Release 0.1 rejects the field, and the next release may add it.
+    let mut page = shop.world.get("/v1/products/a").fetch().ok().await;
+    assert_eq!(page["variants"][0].get("lowest_prior_price"), None);
+    page["variants"][0]["lowest_prior_price"] = json!({"amount": 4999});
     shop.request(Method::PUT, "/v1/products/a")
         .json(&page)
         .fetch()

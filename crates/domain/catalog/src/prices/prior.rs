@@ -1,7 +1,7 @@
 //! The lowest price of the 30 days before a sale began, which the EU calls the prior price (Directive 98/6/EC, Article 6a).
 //!
-//! It is derived from the former prices on each read. A trigger writes those, so the result is right even if an older release has changed
-//! the price. It stays the same throughout a sale, so a page that contains it can be cached.
+//! It is derived on each read from the former prices and the time of publication. Triggers write both, so the result is right even if an
+//! older release has made the change.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -28,13 +28,13 @@ pub type PriorPrices = HashMap<Uuid, Money>;
 struct Found {
     id: Uuid,
     version: i64,
-    created_at: Timestamp,
+    public_since: Timestamp,
     period: Option<Period>,
 }
 
 impl Catalog {
     /// Reads the prior prices of those variants that are on sale, and needs no query if there are none. A variant is missing from the
-    /// result if it was less than 30 days old when its sale began, or if it has been edited since the caller read it.
+    /// result if it has not been public since 30 days before its sale began, or if it has been edited since the caller read it.
     pub async fn prior_prices(
         &self,
         mut variants: Vec<&Variant>,
@@ -71,20 +71,21 @@ impl Catalog {
 impl Found {
     fn read(row: &Row<'_>) -> Result<Self, StoreError> {
         let has_period = row.optional_time("replaced_at")?.is_some();
+        let published_at = row.optional_time("published_at")?.unwrap_or_default();
         Ok(Self {
             id: row.get("id")?,
             version: row.get("version")?,
-            created_at: row.time("created_at")?,
+            public_since: row.time("created_at")?.max(published_at),
             period: has_period.then(|| Period::read(row)).transpose()?,
         })
     }
 }
 
 fn prior_price(variant: &Variant, rows: Vec<Found>) -> Option<i64> {
-    let created_at = rows
+    let public_since = rows
         .first()
         .filter(|row| row.version == variant.edited.version)?
-        .created_at;
+        .public_since;
     let mut periods: Vec<Period> = rows.into_iter().filter_map(|row| row.period).collect();
     periods.push(Period {
         regular_price: variant.fields.regular_price,
@@ -92,15 +93,15 @@ fn prior_price(variant: &Variant, rows: Vec<Found>) -> Option<i64> {
         until: LAST_TIME,
     });
     periods.sort_by_key(|period| Reverse(period.until));
-    lowest_before_sale(&periods, created_at)
+    lowest_before_sale(&periods, public_since)
 }
 
 /// Takes consecutive periods, newest first. The sale of the first one is in effect.
-fn lowest_before_sale(periods: &[Period], created_at: Timestamp) -> Option<i64> {
+fn lowest_before_sale(periods: &[Period], public_since: Timestamp) -> Option<i64> {
     let start_of = |at: usize| {
         periods
             .get(at + 1)
-            .map_or(created_at, |previous| previous.until)
+            .map_or(public_since, |previous| previous.until)
     };
     let mut sale = periods.first()?.sale?;
     let mut began = start_of(0).max(sale.starts_at.unwrap_or_default());
@@ -112,14 +113,14 @@ fn lowest_before_sale(periods: &[Period], created_at: Timestamp) -> Option<i64> 
                     && earlier.price == sale.price
                     && earlier.is_in_effect(period.regular_price, began.saturating_sub(TICK)) =>
             {
-                sale = earlier
+                sale = earlier;
             }
             _ => break,
         }
         began = start_of(at).max(sale.starts_at.unwrap_or_default());
     }
     let window_start = began.saturating_sub(WINDOW);
-    if window_start < created_at {
+    if window_start < public_since {
         return None;
     }
     let mut amounts = Vec::new();

@@ -1,5 +1,6 @@
 -- Reads the former prices of the variants $1, from $2 before the edit that set their present sale price. A variant without any has one row.
-SELECT v.id, v.version, v.created_at, f.replaced_at, f.regular_price, f.sale_price, f.sale_starts_at, f.sale_ends_at
+SELECT v.id, v.version, v.created_at, f.replaced_at, f.regular_price, f.sale_price, f.sale_starts_at, f.sale_ends_at,
+    (SELECT max(p.published_at) FROM stanchion_catalog.publications AS p WHERE p.id IN (v.id, v.product_id)) AS published_at
 FROM stanchion_catalog.variants AS v
 LEFT JOIN LATERAL (SELECT * FROM stanchion_catalog.former_prices AS f WHERE --? postgres
 LEFT JOIN stanchion_catalog.former_prices AS f ON --? !postgres

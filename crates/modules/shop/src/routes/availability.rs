@@ -49,7 +49,8 @@ struct Offer {
     #[schema(value_type = std::collections::BTreeMap<String, String>, example = json!({"Size": "M"}))]
     options: OptionValues,
     price: Price,
-    /// With `details=true`: the lowest price of the 30 days before the sale began. It is missing if the variant is too new to know.
+    /// With `details=true`: the lowest price of the 30 days before the sale began. It is missing unless the variant has been public
+    /// since the start of those days.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     lowest_prior_price: Option<Money>,
@@ -78,7 +79,7 @@ pub(crate) struct AvailabilityQuery {
     #[serde(default)]
     #[param(max_items = 100)]
     quantity: Vec<i64>,
-    /// Whether to include each item's `image` and `lowest_prior_price`, for a cart page
+    /// Whether to include each item's `image` and `lowest_prior_price`
     #[serde(default)]
     details: bool,
 }

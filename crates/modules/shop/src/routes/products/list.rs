@@ -191,24 +191,18 @@ async fn read_page(
 ) -> Result<Bytes, CatalogError> {
     let catalog = products.catalog();
     let page = catalog.list(&query).await?;
-    let details = if reader == Reader::Shopper {
+    let supply = if reader == Reader::Shopper {
         None
     } else {
         let skus = page.items.iter().flat_map(skus).collect();
-        let supply = Supply::read(catalog, products.stock(), skus).await?;
-        let variants = page
-            .items
-            .iter()
-            .flat_map(|product| &product.variants)
-            .collect();
-        Some((supply, catalog.prior_prices(variants).await?))
+        Some(Supply::read(catalog, products.stock(), skus).await?)
     };
     let unmatched_filters = unmatched_filters(catalog, query, &page.items).await?;
     let show = |product: &Product| {
         let mut item = product.item()?;
-        let variants = details.as_ref().map(|(supply, prior)| {
+        let variants = supply.as_ref().map(|supply| {
             item.summary = product.summary(Audience::Editor);
-            PageVariant::list(product, supply, prior, reader)
+            PageVariant::list(product, supply, reader)
         });
         Some(ListedProduct { item, variants })
     };

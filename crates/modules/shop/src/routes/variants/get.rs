@@ -3,9 +3,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
-use stanchion_catalog::{
-    Audience, FoundVariant, Image, Money, PriorPrices, ProductLink, VariantView,
-};
+use stanchion_catalog::{Audience, FoundVariant, Image, ProductLink, VariantView};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::body_hash;
 use stanchion_web::extract::Id;
@@ -23,10 +21,6 @@ use crate::{Shop, json};
 pub(crate) struct VariantItem {
     #[serde(flatten)]
     variant: VariantView,
-    /// During a sale: the lowest price of the 30 days before the sale began. It is missing if the variant is too new to know.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    lowest_prior_price: Option<Money>,
     /// Its product.
     product: ProductLink,
     /// The first ready image that shows it, or else the first one of its product.
@@ -35,7 +29,7 @@ pub(crate) struct VariantItem {
 }
 
 impl VariantItem {
-    pub(super) fn new(found: FoundVariant, prior: &PriorPrices, caller: &Caller) -> Self {
+    pub(super) fn new(found: FoundVariant, caller: &Caller) -> Self {
         let audience = if can_read_inactive(caller) {
             Audience::Editor
         } else {
@@ -43,7 +37,6 @@ impl VariantItem {
         };
         Self {
             variant: found.variant.view(audience),
-            lowest_prior_price: prior.get(&found.variant.id).cloned(),
             product: found.product,
             image: found.image,
         }
@@ -83,9 +76,8 @@ pub(crate) async fn get_variant(
         let product = catalog.product(found.product.id).await;
         product.map_err(to_problem)?;
     }
-    let prior = catalog.prior_prices(vec![&found.variant]).await?;
     let edited = found.variant.edited;
-    let body = json(&VariantItem::new(found, &prior, &caller)).map_err(to_problem)?;
+    let body = json(&VariantItem::new(found, &caller)).map_err(to_problem)?;
     let tag = etag_of(&shop, Some(id), edited, body_hash(&body));
     Ok(request.respond(&shop, tag, body))
 }

@@ -70,12 +70,10 @@ pub(crate) async fn list_variants(
     };
     let page = shop.products.catalog().list_variants(&query).await;
     let page = page.map_err(to_problem)?;
-    let variants = page.items.iter().map(|found| &found.variant).collect();
-    let prior = shop.products.catalog().prior_prices(variants).await?;
     let items = page.items.into_iter();
     let list = VariantList {
         items: items
-            .map(|found| VariantItem::new(found, &prior, &caller))
+            .map(|found| VariantItem::new(found, &caller))
             .collect(),
         next_cursor: page.next_cursor,
     };
