@@ -1,9 +1,10 @@
-//! Two servers on PostgreSQL are upgraded one at a time and rolled back, while customers keep ordering.
+//! A shop is upgraded and rolled back while customers keep ordering.
 
 use std::cell::{Cell, RefCell};
 use std::path::{Path, PathBuf};
 
 use futures_util::future::join_all;
+use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_testkit::{eventually, http_client, in_repository};
 use tokio::sync::{RwLock, RwLockReadGuard};
@@ -20,23 +21,11 @@ const ORDERS_PER_STAGE: usize = 25;
 /// Initial stock of the SKU that is part of every order.
 const BAGS: usize = 1_000_000;
 
-/// `STANCHION_OLD_BINARY` and `STANCHION_NEW_BINARY` replace the previous release and this build.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL and git"]
 async fn slow_an_upgrade_and_a_rollback_fail_no_request_and_lose_no_write() {
-    let release = Release::previous();
-    let given = |name: &str| std::env::var_os(name).map(in_repository);
-    let old = given("STANCHION_OLD_BINARY").unwrap_or_else(|| release.build());
-    let new = given("STANCHION_NEW_BINARY").unwrap_or_else(|| PathBuf::from(THIS_BUILD));
-    let shop = Shop::new(Site::on_postgres().await, &old, release.path("")).await;
-    let fleet = Fleet::start(shop, &old).await;
-
-    let is_open = Cell::new(true);
-    let customers = (0..CUSTOMERS).map(|_| async {
-        while is_open.get() {
-            fleet.order().await;
-        }
-    });
+    let [old, new] = binaries();
+    let fleet = Fleet::start(Site::on_postgres().await, &old, 2).await;
     let rollout = async {
         fleet.hand_over(1, 0, 0).await;
         eprintln!(
@@ -51,17 +40,40 @@ async fn slow_an_upgrade_and_a_rollback_fail_no_request_and_lose_no_write() {
         fleet.replace(0, &new).await;
         fleet.replace(1, &old).await;
         fleet.replace(0, &old).await;
-        is_open.set(false);
     };
-    tokio::join!(join_all(customers), Box::pin(rollout));
+    fleet.check_under_load(Box::pin(rollout), &new).await;
+}
 
-    fleet.check_orders().await;
-    for binary in [&old, &new] {
-        succeed(fleet.shop.command_of(binary).arg("audit")).await;
-    }
-    for server in &fleet.servers {
-        stop(&*server.read().await).await;
-    }
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs git"]
+async fn slow_an_upgrade_and_a_rollback_on_sqlite_lose_no_write() {
+    let [old, new] = binaries();
+    let fleet = Fleet::start(Site::new(), &old, 1).await;
+    let rollout = async {
+        for (round, binary) in [(1, &new), (2, &old)] {
+            let server = fleet.servers[0].read().await;
+            let mut variables = fleet.shop.fill(&server, round).await;
+            // The customers' requests are still arriving, and the next server migrates by itself.
+            stop(&server).await;
+            let next = start_server(&fleet.shop, 0, binary, &server.key).await;
+            drop(server);
+            *fleet.servers[0].write().await = next;
+            fleet.wait_for_orders().await;
+            let server = fleet.servers[0].read().await;
+            fleet.shop.run("finish.txt", &server, &mut variables).await;
+        }
+    };
+    fleet.check_under_load(Box::pin(rollout), &new).await;
+    assert!(fleet.retries.get() > 0, "no request has met a restart");
+}
+
+/// Returns the previous release and this build, unless `STANCHION_OLD_BINARY` and `STANCHION_NEW_BINARY` replace them.
+fn binaries() -> [PathBuf; 2] {
+    let given = |name: &str| std::env::var_os(name).map(in_repository);
+    [
+        given("STANCHION_OLD_BINARY").unwrap_or_else(|| Release::previous().build()),
+        given("STANCHION_NEW_BINARY").unwrap_or_else(|| PathBuf::from(THIS_BUILD)),
+    ]
 }
 
 /// The ids of an order's acknowledged writes.
@@ -71,38 +83,98 @@ struct Order {
     job: String,
 }
 
-/// Two servers behind a load balancer that never retries. Each request holds a read lock, so the write lock drains a server.
+/// Servers behind a load balancer. Each request holds a read lock, so the write lock drains a server.
 struct Fleet {
     shop: Shop,
-    servers: [RwLock<Server>; 2],
+    servers: Vec<RwLock<Server>>,
     requests: Cell<usize>,
+    retries: Cell<usize>,
     orders: RefCell<Vec<Order>>,
 }
 
 impl Fleet {
-    async fn start(shop: Shop, binary: &Path) -> Self {
+    async fn start(site: Site, binary: &Path, size: usize) -> Self {
+        let shop = Shop::new(site, binary, Release::previous().path("")).await;
         let api_key = shop.install().await;
-        let first = start_server(&shop, 0, binary, &api_key).await;
-        let second = start_server(&shop, 1, binary, &api_key).await;
-        first.post("/v1/products", product("BAG", BAGS)).await;
+        let mut servers = Vec::new();
+        for index in 0..size {
+            servers.push(start_server(&shop, index, binary, &api_key).await);
+        }
+        servers[0].post("/v1/products", product("BAG", BAGS)).await;
         let webhook =
             json!({"url": format!("{}/events", shop.receiver), "types": ["product.created"]});
-        first.put("/v1/webhooks/orders", webhook).await;
+        servers[0].put("/v1/webhooks/orders", webhook).await;
         Self {
             shop,
-            servers: [first, second].map(RwLock::new),
+            servers: servers.into_iter().map(RwLock::new).collect(),
             requests: Cell::default(),
+            retries: Cell::default(),
             orders: RefCell::default(),
         }
     }
 
-    /// Returns the server for the next request.
-    fn next_server(&self) -> RwLockReadGuard<'_, Server> {
+    /// Takes orders during a rollout. Then checks them, and audits the database with both releases.
+    async fn check_under_load(&self, rollout: impl Future<Output = ()>, new: &Path) {
+        let is_open = Cell::new(true);
+        let customers = (0..CUSTOMERS).map(|_| async {
+            while is_open.get() {
+                self.order().await;
+            }
+        });
+        tokio::join!(join_all(customers), async {
+            rollout.await;
+            is_open.set(false);
+        });
+        self.check_orders().await;
+        succeed(self.shop.command().arg("audit")).await;
+        succeed(self.shop.command_of(new).arg("audit")).await;
+        for server in &self.servers {
+            stop(&*server.read().await).await;
+        }
+    }
+
+    /// Returns the server whose turn it is, or the next one while that is being replaced.
+    async fn server(&self, turn: usize) -> RwLockReadGuard<'_, Server> {
+        let size = self.servers.len();
+        if let Ok(server) = self.servers[turn % size].try_read() {
+            return server;
+        }
+        self.servers[(turn + 1) % size].read().await
+    }
+
+    /// Sends a request, which must succeed. Only a single server may fail to respond, and then gets the same request again.
+    async fn send(&self, method: Method, path: &str, body: Value) -> Value {
         let turn = self.requests.replace(self.requests.get() + 1);
-        self.servers[turn % 2]
-            .try_read()
-            .or_else(|_| self.servers[(turn + 1) % 2].try_read())
-            .expect("only one server is replaced at a time")
+        let attempt = || async {
+            let server = self.server(turn).await;
+            let mut request = server.request(method.clone(), path);
+            if method == Method::POST {
+                request = request.header("idempotency-key", turn).json(&body);
+            } else if method == Method::PUT {
+                request = request.header("if-match", "*").json(&body);
+            }
+            let response = request.send().await?;
+            let status = response.status();
+            let text = response.text().await?;
+            assert!(status.is_success(), "{method} {path}: {status} {text}");
+            Ok::<_, reqwest::Error>(text)
+        };
+        let received = Cell::new(String::new());
+        eventually(path, DEADLINE, || async {
+            match attempt().await {
+                Ok(text) => {
+                    received.set(text);
+                    true
+                }
+                Err(error) => {
+                    assert_eq!(self.servers.len(), 1, "{method} {path}: {error}");
+                    self.retries.set(self.retries.get() + 1);
+                    false
+                }
+            }
+        })
+        .await;
+        serde_json::from_str(&received.take()).expect("JSON")
     }
 
     async fn replace(&self, index: usize, binary: &Path) {
@@ -111,11 +183,12 @@ impl Fleet {
         let api_key = server.key.clone();
         *server = start_server(&self.shop, index, binary, &api_key).await;
         drop(server);
+        eprintln!("server {index} runs {}", binary.display());
+        self.wait_for_orders().await;
+    }
+
+    async fn wait_for_orders(&self) {
         let orders = self.orders.borrow().len();
-        eprintln!(
-            "server {index} runs {} after {orders} orders",
-            binary.display()
-        );
         eventually("more orders", DEADLINE, || async {
             self.orders.borrow().len() >= orders + ORDERS_PER_STAGE
         })
@@ -130,22 +203,20 @@ impl Fleet {
         self.shop.run("finish.txt", &to, &mut variables).await;
     }
 
-    /// Creates a product, sells it with a bag, and enqueues a receipt. Any failed request panics.
+    /// Creates a product, sends its page back, sells it with a bag, and enqueues a receipt.
     async fn order(&self) {
         let sku = format!("ITEM-{}", self.requests.get());
-        let created = self
-            .next_server()
-            .post("/v1/products", product(&sku, 1))
-            .await;
-        let page = format!("/v1/products/{}", id_of(&created));
-        self.next_server().get(&page).await;
+        let item = product(&sku, 1);
+        let created = self.send(Method::POST, "/v1/products", item).await;
+        let path = format!("/v1/products/{}", id_of(&created));
+        let page = self.send(Method::GET, &path, Value::Null).await;
+        self.send(Method::PUT, &path, page).await;
         let cart = json!({"lines": [{"sku": sku, "quantity": 1}, {"sku": "BAG", "quantity": 1}]});
-        let reservation = self.next_server().post("/v1/reservations", cart).await;
-        self.next_server()
-            .fulfill(id_of(&reservation), json!({}))
-            .await;
+        let reservation = self.send(Method::POST, "/v1/reservations", cart).await;
+        let fulfill = format!("/v1/reservations/{}/fulfill", id_of(&reservation));
+        self.send(Method::POST, &fulfill, json!({})).await;
         let receipt = json!({"kind": "receipt.send", "queue": "receipts"});
-        let job = self.next_server().post("/v1/jobs", receipt).await;
+        let job = self.send(Method::POST, "/v1/jobs", receipt).await;
         self.orders.borrow_mut().push(Order {
             product: id_of(&created).to_owned(),
             reservation: id_of(&reservation).to_owned(),
@@ -156,11 +227,12 @@ impl Fleet {
     async fn check_orders(&self) {
         let orders = self.orders.take();
         eprintln!(
-            "{} orders in {} requests",
+            "{} orders in {} requests and {} retries",
             orders.len(),
-            self.requests.get()
+            self.requests.get(),
+            self.retries.get()
         );
-        let server = self.next_server();
+        let server = self.server(0).await;
         assert_eq!(
             server.get("/v1/stock/BAG").await["on_hand"],
             BAGS - orders.len()
