@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use stanchion_kernel::Author;
 use stanchion_stock::command::{Action, Batch, Command, Step};
 use stanchion_stock::decide::{Plan, View, decide};
 use stanchion_stock::{
@@ -35,8 +36,16 @@ fn view() -> View {
 }
 
 fn run(view: &View, action: Action) -> (Outcome, Plan) {
+    let author = Author {
+        id: "token:till".to_owned(),
+        name: "till".to_owned(),
+    };
+    let command = Command {
+        author: Some(author.into()),
+        ..Command::new(action, None)
+    };
     let batch = Batch {
-        commands: [Command::new(action, None)].into(),
+        commands: [command].into(),
         is_retry: false,
         keep: Duration::ZERO,
         lock_wait: None,
@@ -101,6 +110,16 @@ fn a_reservation_expires_exactly_at_its_time() {
         Some(State::Confirmed)
     );
     assert_eq!(state_after(TTL, confirm(None)), Some(State::Expired));
+}
+
+#[test]
+fn whoever_releases_an_overdue_cart_is_not_the_author_of_its_expiry() {
+    let (_, in_time) = settle(&view(), Step::Release);
+    assert!(in_time.movements[0].author.is_some());
+    let now = Timestamp::default().saturating_add(TTL);
+    let (_, overdue) = settle(&View { now, ..view() }, Step::Release);
+    assert_eq!(overdue.movements[0].kind, MovementKind::Expired);
+    assert_eq!(overdue.movements[0].author, None);
 }
 
 #[test]
