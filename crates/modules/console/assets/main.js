@@ -11,6 +11,7 @@ import {
   connection,
   hasStatus,
   identify,
+  onSessionEnded,
   person,
   signOut,
   useKey,
@@ -123,6 +124,8 @@ let visit = new AbortController();
 let current;
 /** @type {string | null} The token of the password link that this tab was opened with. */
 let passwordToken = null;
+/** @type {string | undefined} The caller that the sidebar shows, as JSON. */
+let shownCaller;
 
 /** Ends the current view and shows the one in the address bar. */
 async function show() {
@@ -223,11 +226,24 @@ function noAccess({ scopes }) {
   });
 }
 
+/** @type {Promise<boolean> | undefined} The open sign-in dialog, which all refused requests share. */
+let signingIn;
+const askToSignIn = () =>
+  (signingIn ??= signInDialog().finally(() => (signingIn = undefined)));
+
+/** Shows what the new caller may see, but keeps unsaved input. */
+const showForNewCaller = () => (hasInput() ? renderSidebar(current) : show());
+
 async function signIn() {
-  if (document.querySelector("dialog [type=password]")) return;
-  if (!(await signInDialog())) return;
+  if (!(await askToSignIn())) return;
   passwordToken = null;
-  await (hasInput() ? renderSidebar(current) : show());
+  await showForNewCaller();
+}
+
+/** Follows a sign-in or a sign-out. If the same person continues, so do their open dialog and their selection. */
+async function followCaller() {
+  await identify();
+  if (JSON.stringify(caller) !== shownCaller) await showForNewCaller();
 }
 
 async function leave() {
@@ -239,6 +255,7 @@ async function leave() {
 
 /** @param {View} view */
 function renderSidebar(view) {
+  shownCaller = JSON.stringify(caller);
   const links = openScreens().map(({ name, title }) =>
     h(
       "a",
@@ -291,24 +308,21 @@ function renderSidebar(view) {
     ?.scrollIntoView({ block: "nearest", inline: "center" });
 }
 
-connection.addEventListener("rejected", async () => {
+onSessionEnded(async () => {
+  if (await askToSignIn()) await followCaller();
+});
+connection.addEventListener("rejected", async (event) => {
+  const wasAsked = /** @type {CustomEvent<boolean>} */ (event).detail;
   if (!person())
     toast(
       "You were signed out, or your API key is no longer valid. Sign in again.",
       "bad",
     );
-  if (hasInput()) renderSidebar(current);
-  else await show();
-  if (!caller && (person() || hasInput())) await signIn();
+  await showForNewCaller();
+  if (!wasAsked && !caller && (person() || hasInput())) await signIn();
 });
-// After a sign-in in another tab, this tab's requests succeed again, so an open form must know what it may save.
-window.addEventListener("storage", () => {
-  if (!caller)
-    identify().then(
-      () => renderSidebar(current),
-      () => {},
-    );
-});
+// Another tab has signed in or out. If the request fails, the listeners above and below report it.
+window.addEventListener("storage", () => followCaller().catch(() => {}));
 connection.addEventListener("offline", () => {
   if (!offline.hasChildNodes())
     fill(

@@ -2,6 +2,7 @@
 import {
   api,
   caller,
+  hasSession,
   identify,
   person,
   Problem,
@@ -48,11 +49,11 @@ async function startSession(request) {
 }
 
 /** Asks for a password or an API key, and resolves to whether the user has signed in. */
-export function signInDialog() {
+export async function signInDialog() {
   const email = person()?.email;
   const fields = h(
     "div",
-    { class: "stack" },
+    { class: "stack sign-in" },
     email &&
       h(
         "p",
@@ -113,7 +114,17 @@ export function signInDialog() {
     useKey(key.trim());
     await identify();
   }
-  return formDialog({ title: "Sign in", action: "Sign in", submit }, fields);
+  // One password is enough for all tabs.
+  function followOtherTab() {
+    if (hasSession()) fields.closest("dialog")?.close("submitted");
+  }
+  addEventListener("storage", followOtherTab);
+  const isSignedIn = await formDialog(
+    { title: "Sign in", action: "Sign in", submit },
+    fields,
+  );
+  removeEventListener("storage", followOtherTab);
+  return isSignedIn;
 }
 
 /** @param {Schemas["Person"]} person */

@@ -125,6 +125,8 @@ export function useSession(session) {
 /** @returns {Partial<Schemas["Session"]>} An ended session keeps its person, so that only the password has to be typed again. */
 const storedSession = () => JSON.parse(localStorage.getItem(SESSION) ?? "{}");
 
+export const hasSession = () => Boolean(storedSession().id);
+
 /** Returns the person who is signed in or whose session has ended, unless this tab uses an API key. */
 export const person = () =>
   sessionStorage.getItem(KEY) ? undefined : storedSession().person;
@@ -150,18 +152,20 @@ export async function signOut() {
   caller = undefined;
 }
 
-/** Forgets credentials that the server has refused, and returns the error for the request. */
-function reject() {
+/** Forgets credentials that the server has refused. @param {boolean} wasAsked Whether the user has just declined to sign in. */
+function reject(wasAsked) {
   const ended = person();
   if (ended) localStorage.setItem(SESSION, JSON.stringify({ person: ended }));
   sessionStorage.removeItem(KEY);
   caller = undefined;
-  connection.dispatchEvent(new Event("rejected"));
-  return new Problem(401, {
-    title: "Signed out",
-    detail:
-      "You were signed out, so this did not go through. Try again once you have signed in.",
-  });
+  connection.dispatchEvent(new CustomEvent("rejected", { detail: wasAsked }));
+}
+
+let askForPassword = async () => {};
+
+/** Sets the dialog that requests wait for when a session ends. @param {() => Promise<void>} ask */
+export function onSessionEnded(ask) {
+  askForPassword = ask;
 }
 
 /** @type {string | undefined} The credentials that `caller` describes. Another tab can replace them. */
@@ -201,13 +205,13 @@ export function queryString(query) {
 /** @type {WeakMap<object, string>} */
 const idempotencyKeys = new WeakMap();
 
-/** Sends a request and returns a successful response, or throws a `Problem`.
- * @param {Method} method @param {string} route @param {Options} [options] */
-export async function send(
-  method,
-  route,
-  { path = {}, query = {}, body, ifMatch, onceFor, key, signal } = {},
-) {
+/** Sends a request and returns a successful response, or throws a `Problem`. If the session has ended, the request waits for the
+ * password and is sent again, so no screen has to handle that.
+ * @param {Method} method @param {string} route @param {Options} [options] @returns {Promise<Response>} */
+export async function send(method, route, options = {}) {
+  const { path = {}, query = {}, body, ifMatch, onceFor, key, signal } = options;
+  // Signing out needs no password.
+  const sender = caller && route !== "/v1/session" ? person() : undefined;
   // The URL is relative, so the console also works behind a proxy that adds a prefix.
   const url = `.${route.replaceAll(/{(\w+)}/g, (_, name) => encodeURIComponent(path[name]))}${queryString(query)}`;
   const payload =
@@ -237,10 +241,20 @@ export async function send(
   if (response.ok) return response;
   if (
     response.status === 401 &&
-    (credential || caller || method !== "get") &&
-    credential === authorization()
-  )
-    throw reject();
+    key === undefined &&
+    (credential || caller || method !== "get")
+  ) {
+    if (sender && credential === authorization()) await askForPassword();
+    if (credential === authorization()) reject(Boolean(sender));
+    // One person's change must not be made in another's name.
+    else if (sender && authorization() && person()?.id === sender.id)
+      return send(method, route, options);
+    throw new Problem(401, {
+      title: "Signed out",
+      detail:
+        "You were signed out, so this did not go through. Try again once you have signed in.",
+    });
+  }
   const problem = new Problem(
     response.status,
     await response.json().catch(() => ({})),

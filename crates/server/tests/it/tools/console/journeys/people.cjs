@@ -79,10 +79,9 @@ exports.editor = async (user) => {
 
   const [tab] = await Promise.all([
     page.context().waitForEvent("page"),
-    page.evaluate(() => open("#/inventory", "_blank", "noopener")),
+    page.evaluate(() => open("#/activity", "_blank", "noopener")),
   ]);
   await user.button("Sign out", tab).waitFor();
-  await tab.close();
 
   await user.open(`catalog/${mug.id}`);
   await user.fill({ Name: "Kept mug" });
@@ -93,12 +92,26 @@ exports.editor = async (user) => {
   await user.press("Sign in", user.dialog);
   await user.sees("password is wrong", user.dialog);
   await user.audit();
-  await user.confirm("Sign in", { Password: PASSWORD });
-  await user.saves();
+  await user.saves(() => user.confirm("Sign in", { Password: PASSWORD }));
   assert.equal(
     (await user.api("GET", `/v1/products/${mug.id}`)).name,
     "Kept mug",
   );
+
+  // A bulk change keeps its selection and its preview, and runs once.
+  await user.open("catalog");
+  await page.getByLabel("Select this page").check();
+  await user.press("Change prices");
+  await user.fill({ "Percentage or amount": 10 });
+  await user.row(/€12.90 → €14.19/).waitFor();
+  await page.context().clearCookies();
+  await user.press("Change 1 variant");
+  await user.sees("Your session has ended", user.dialog);
+  await user.confirm("Sign in", { Password: PASSWORD });
+  await user.sees("You can undo this");
+  assert.equal((await user.variant("MUG-1")).regular_price, 1419);
+  await user.link("Activity").click();
+  await user.row(/Raised prices by 10%.*Kept mug\s*Ed/).waitFor();
 
   await user.press("Change password");
   await user.confirm("Change password", {
@@ -107,6 +120,7 @@ exports.editor = async (user) => {
     "Repeat the new password": "walnut comet harbor",
   });
   await signOut(user);
+  await user.sees("Sign in to continue", tab);
   await accept(user, link);
   await user.sees("has already been used");
   await user.audit();
