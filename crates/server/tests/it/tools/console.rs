@@ -139,6 +139,7 @@ journeys! {
     a_mitigation_that_blocks_everything_is_explained_and_ended: on_empty_server("lockout"),
     an_incident_with_markup_is_mitigated_after_a_dry_run: on_empty_server("incidents"),
     an_invited_editor_changes_products_but_not_stock: on_empty_server("editor"),
+    warehouse_staff_receive_a_draft_by_its_sku: on_empty_server("warehouse"),
     the_api_key_of_a_removed_owner_is_listed_and_revoked: on_empty_server("removal"),
     keys_switches_and_mitigations_are_managed: on_empty_server("settings"),
     a_missing_narrow_or_revoked_key_limits_the_screens: on_empty_server("keys"),

@@ -6,7 +6,7 @@ import { href } from "../../lib/router.js";
 import { badge, button, card, empty, paged, toast } from "../../lib/ui.js";
 import { searchBox } from "../catalog/frame.js";
 import { thumbnail } from "../../lib/thumbnail.js";
-import { loadProduct, productsById } from "../catalog/product.js";
+import { loadProduct, productsById, STATUSES } from "../catalog/product.js";
 import {
   dropTarget,
   entryRow,
@@ -191,7 +191,7 @@ export async function productLists(view, tree, { key, featured = [] }) {
       const q = view.query.get("q");
       const query = {
         category: key,
-        status: "active",
+        status: q ? Object.keys(STATUSES) : "active",
         q,
         sort: q ? "relevance" : "newest",
         limit: PAGE_SIZE,

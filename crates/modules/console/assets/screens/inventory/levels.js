@@ -7,6 +7,7 @@ import { badge, button, empty, paged, region, table } from "../../lib/ui.js";
 import { adjust, setDefaultThreshold } from "./dialogs.js";
 import {
   availableUnits,
+  findUnlisted,
   item,
   levelBadge,
   locationNames,
@@ -67,14 +68,19 @@ export function levelList(view, locations, onFilter) {
       cursor,
       limit: PAGE_SIZE,
     };
-    const found = await api.get("/v1/stock", {
+    let found = await api.get("/v1/stock", {
       query: { ...query, q },
       signal,
     });
     // A scanner may add a leading zero to a barcode.
-    return found.items.length === 0 && /^\d{8,}$/.test(q)
-      ? api.get("/v1/stock", { query: { ...query, code: q }, signal })
-      : found;
+    if (found.items.length === 0 && /^\d{8,}$/.test(q))
+      found = await api.get("/v1/stock", {
+        query: { ...query, code: q },
+        signal,
+      });
+    if (!state && !cursor && !found.items.some(({ sku }) => sku === q))
+      found.items.unshift(...(await findUnlisted(q, signal)));
+    return found;
   }
   /** @type {ReturnType<typeof paged>} */
   const list = paged(view, {

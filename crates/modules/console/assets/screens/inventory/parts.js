@@ -1,5 +1,5 @@
 // What the screens of the inventory share.
-import { can } from "../../lib/api.js";
+import { api, can, hasStatus } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { number, words } from "../../lib/format.js";
 import { select } from "../../lib/forms.js";
@@ -10,6 +10,19 @@ import { badge, button, stateBadge } from "../../lib/ui.js";
 export const PAGE_SIZE = 25;
 /** Lists of reservations with a filter do not refresh by themselves, because each of their pages is a scan. */
 export const REFRESH_MS = 5000;
+
+/** Looks up an exact SKU. Lists hide drafts from warehouse staff, but goods often arrive before their product is published.
+ * @param {string} sku @param {AbortSignal} signal @returns {Promise<Schemas["Stock"][]>} */
+export async function findUnlisted(sku, signal) {
+  // A URL reads "." and ".." as directories.
+  if (can("catalog:write") || /^\.{0,2}$/.test(sku)) return [];
+  try {
+    return [await api.get("/v1/stock/{sku}", { path: { sku }, signal })];
+  } catch (error) {
+    if (hasStatus(error, 404)) return [];
+    throw error;
+  }
+}
 
 /** Creates a button in a row, if the key can change stock. @param {string} label @param {() => unknown} action */
 export const rowAction = (label, action) =>

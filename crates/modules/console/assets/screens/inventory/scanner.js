@@ -3,7 +3,7 @@ import { api } from "../../lib/api.js";
 import { fill, h, icon } from "../../lib/dom.js";
 import { field, input } from "../../lib/forms.js";
 import { button, explain } from "../../lib/ui.js";
-import { item } from "./parts.js";
+import { findUnlisted, item } from "./parts.js";
 
 const TYPING_PAUSE_MS = 250;
 /** A scanner never pauses this long within a code. */
@@ -85,6 +85,7 @@ export function scanner(view, onFound, onChange) {
   /** @param {string} text */
   async function lookUp(text) {
     let found = await find({ code: text });
+    if (found.length === 0) found = await findUnlisted(text, view.signal);
     // A part of a barcode or of a SKU is only a guess, so the person has to confirm it.
     if (found.length === 1) return use(found[0]);
     if (found.length === 0) found = await find({ q: text });

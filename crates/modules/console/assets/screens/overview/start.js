@@ -4,9 +4,8 @@ import { h } from "../../lib/dom.js";
 import { downloaded, href } from "../../lib/router.js";
 import { button, card, empty, linkButton } from "../../lib/ui.js";
 
-/** Tells whether the shop has no product, not even a draft. @param {AbortSignal} signal */
+/** Tells whether the shop has no product that the caller can see. @param {AbortSignal} signal */
 export async function isShopEmpty(signal) {
-  // Other callers cannot see drafts in the catalog, but the inventory lists every variant.
   const route = can("catalog:write") ? "/v1/variants" : "/v1/stock";
   const { items, next_cursor } = await api.get(route, {
     query: { limit: 1 },
@@ -22,8 +21,8 @@ export function firstSteps(view) {
       {},
       empty({
         icon: "catalog",
-        title: "This shop has no products yet",
-        text: "Once a colleague has added some, you can receive and count their stock.",
+        title: "Nothing is for sale yet",
+        text: "Products appear here once they are published. Until then, you can find one under Inventory by its exact SKU.",
       }),
     );
   async function importFile() {

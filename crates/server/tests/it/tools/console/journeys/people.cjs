@@ -14,12 +14,8 @@ async function accept(user, link) {
   await user.press("Save and sign in");
 }
 
-async function joinAsOwner(user, name, email) {
-  const { token } = await user.api("POST", "/v1/people", {
-    name,
-    email,
-    role: "owner",
-  });
+async function join(user, name, email, role = "owner") {
+  const { token } = await user.api("POST", "/v1/people", { name, email, role });
   await accept(user, `${user.base}/#token=${token}`);
   await user.sees(name, user.page.locator(".caller"));
 }
@@ -52,7 +48,7 @@ exports.editor = async (user) => {
     regular_price: 1290,
     currency: "EUR",
   });
-  await joinAsOwner(user, "Olga", "olga@shop.example");
+  await join(user, "Olga", "olga@shop.example");
   await user.link("People").click();
   await user.press("Invite someone");
   await user.confirm("Create invitation", {
@@ -126,14 +122,37 @@ exports.editor = async (user) => {
   await user.audit();
 };
 
+exports.warehouse = async (user) => {
+  await user.api("POST", "/v1/products", {
+    sku: "VASE-1",
+    name: "Secret vase",
+    status: "draft",
+    regular_price: 1290,
+    currency: "EUR",
+  });
+  await join(user, "Wim", "wim@shop.example", "warehouse");
+  await user.sees("Nothing is for sale yet");
+  await user.open("activity");
+  await user.sees("Your role cannot open this");
+  await user.open("inventory/delivery");
+  await user.fill({ "Add a product": "VASE-1\n" });
+  await user.sees("1 variant, 1 unit");
+  await user.press("Receive");
+  await user.sees("Received 1 unit");
+  await user.open("inventory?q=VASE-1");
+  await user.link("VASE-1").click();
+  await user.row(/Wim.*\+1/).waitFor();
+  assert.doesNotMatch(await user.page.content(), /Secret vase/);
+};
+
 exports.removal = async (user) => {
-  await joinAsOwner(user, HOSTILE, "max@shop.example");
+  await join(user, HOSTILE, "max@shop.example");
   assert.equal(
     await post(user.page, "v1/keys", { name: "spare", scopes: ["ops"] }),
     201,
   );
   await signOut(user);
-  await joinAsOwner(user, "Olga", "olga@shop.example");
+  await join(user, "Olga", "olga@shop.example");
   await user.link("People").click();
   await user.link(HOSTILE).click();
   await user.press("Remove");
