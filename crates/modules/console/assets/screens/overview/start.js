@@ -47,12 +47,17 @@ export function firstSteps(view) {
       text: "Categories group your products, and become your shop’s menu.",
       actions: linkButton("Set up categories", href(["categories"])),
     },
+    can("ops") && {
+      title: "Invite your team",
+      text: "Each person gets their own password and role, so you can see who changed what.",
+      actions: linkButton("Invite people", href(["people"])),
+    },
     {
       title: "Connect your storefront",
       text: "Your website gets its products and stock from this server. Your developer can start here.",
       actions: linkButton("Read about the API", "docs"),
     },
-  ];
+  ].filter((step) => step !== false);
   return card(
     { title: "First steps", subtitle: "Your shop has no products yet." },
     h(

@@ -23,8 +23,8 @@ const showLink = ({ person, token, expires_at }) =>
     `We send no email, so pass it on yourself, and privately: anyone who has it can set the password for ${person.email}. It works once, until ${dateTime(expires_at)}.`,
   );
 
-/** @param {View} view */
-export async function invite(view) {
+/** @param {View} view @param {Schemas["PersonRole"]} suggestedRole */
+export async function invite(view, suggestedRole) {
   /** @type {Schemas["PasswordLink"] | undefined} */
   let link;
   /** @param {Values} values */
@@ -38,7 +38,7 @@ export async function invite(view) {
     { title: "Invite someone", action: "Create invitation", submit },
     field("Name", input("name", { required: true })),
     field("Email", input("email", { required: true, inputmode: "email" })),
-    field("Role", select("role", ROLES)),
+    field("Role", select("role", ROLES, suggestedRole)),
   );
   if (!link) return;
   await showLink(link);

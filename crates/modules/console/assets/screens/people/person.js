@@ -52,6 +52,13 @@ export async function personPage(view, id, people) {
         Role: words(person.role),
         Invited: time(person.created_at),
         Removed: person.removed_at && time(person.removed_at),
+        Activity:
+          can("catalog:write") &&
+          h(
+            "a",
+            { href: href(["activity"], { author: `person:${id}` }) },
+            "See their changes",
+          ),
       }),
     ),
     card(
