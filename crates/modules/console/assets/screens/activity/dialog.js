@@ -21,7 +21,7 @@ import { progressBar, skipList } from "./progress.js";
  * @typedef {object} Task
  * @property {string} title
  * @property {string} hint
- * @property {Child} [controls]
+ * @property {(view: View) => Child} [controls]
  * @property {(values: Values) => Schemas["BulkOperation"]} operation Throws a `Problem` for invalid values.
  * @property {(preview: Preview) => string} label For the button that starts it, such as "Change 12 variants".
  * @property {boolean} [danger]
@@ -44,13 +44,13 @@ export async function actionDialog(task, productIds, tree) {
   let mayHaveStarted = false;
   let timer = 0;
 
-  const controls = h("fieldset", { class: "stack" }, task.controls);
+  const controls = h("fieldset", { class: "stack" }, task.controls?.(view));
   const outlet = h("div", { class: "stack" });
   const apply = submitButton("Preview", task.danger ? "danger" : "primary");
   const cancel = button("Cancel", () => element.close());
   const settings = form(
     submit,
-    [h("p", { class: "muted" }, task.hint), task.controls && controls, outlet],
+    [h("p", { class: "muted" }, task.hint), controls.hasChildNodes() && controls, outlet],
     [cancel, apply],
     { savesNothing: true },
   );

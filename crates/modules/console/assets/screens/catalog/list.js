@@ -28,7 +28,6 @@ import { Selection } from "./list/selection.js";
 import { STATUSES } from "./product.js";
 
 const TYPING_PAUSE_MS = 200;
-const MAX_PAGE_SIZE = 200;
 const SORTS = {
   "": "Best match",
   name: "Sort by name",
@@ -147,7 +146,7 @@ export async function list(view) {
         filters,
         cursor,
         view.signal,
-        MAX_PAGE_SIZE,
+        { brief: true },
       );
       if (filters !== view.query || !selection.set(found.items, true)) return;
       cursor = found.next_cursor;
@@ -160,7 +159,7 @@ export async function list(view) {
       return toast("Wait until all products are selected.", "warn");
     const { products } = selection;
     const { mayHaveStarted, finished } = await actionDialog(
-      { ...action, controls: action.controls?.(products) },
+      { ...action, controls: (view) => action.controls?.(products, view) },
       products.map(({ id }) => id),
       tree,
     );

@@ -1,15 +1,15 @@
 // The actions on a selection. Each turns the values of its controls into an operation, which the server previews and runs.
-import { api } from "../../../lib/api.js";
+import { api, can } from "../../../lib/api.js";
 import { h } from "../../../lib/dom.js";
 import { plural } from "../../../lib/format.js";
 import { field, select } from "../../../lib/forms.js";
 import { amountIn, amountInput, percentageIn } from "../../../lib/numbers.js";
-import { notice } from "../../../lib/ui.js";
-import { STATUSES } from "../product.js";
+import { notice, region } from "../../../lib/ui.js";
+import { productsById, STATUSES, unitsOf } from "../product.js";
 import { dateInput, datesIn } from "../sale.js";
 
 /** @typedef {import("../../activity/dialog.js").Task} Task */
-/** @typedef {Omit<Task, "controls"> & { controls?: (products: import("./selection.js").Selected[]) => Child }} Action */
+/** @typedef {Omit<Task, "controls"> & { controls?: (products: import("./selection.js").Selected[], view: View) => Child }} Action */
 
 const PRICE_CHANGES = {
   "+%": "Increase by a percentage",
@@ -49,6 +49,18 @@ const categoryField = (tree, label) =>
       required: true,
     }),
   );
+
+/** @param {View} view @param {string[]} ids */
+const writeOffNotice = (view, ids) =>
+  region(view, {
+    async load(signal) {
+      const products = await productsById(ids, signal);
+      return unitsOf(products.flatMap(({ variants }) => variants ?? []));
+    },
+    render: (units) =>
+      units > 0 &&
+      notice("warn", `This writes off ${plural(units, "unit")} in stock.`),
+  });
 
 /** @param {import("../../categories/model.js").Tree} tree @returns {Action[]} */
 export const actions = (tree) => [
@@ -140,13 +152,9 @@ export const actions = (tree) => [
     title: "Delete",
     label: ({ changed }) => `Delete ${plural(changed, "product")}`,
     hint: "This deletes the products with their variants and images, and writes off their stock. For 30 days, you can restore them under Activity, but without their stock. If you only want to stop selling them, archive them instead.",
-    controls(products) {
-      const units = products.reduce((sum, product) => sum + product.units, 0);
-      return (
-        units > 0 &&
-        notice("warn", `This writes off ${plural(units, "unit")} in stock.`)
-      );
-    },
+    // Without this scope, the server skips products that have stock.
+    controls: (products, view) =>
+      can("stock:write") && writeOffNotice(view, products.map(({ id }) => id)),
     operation: () => ({ type: "delete" }),
     danger: true,
   },

@@ -5,10 +5,12 @@ import { listProducts, productsById, STATUSES } from "../product.js";
 /** @typedef {import("../product.js").Item} Item */
 
 const PAGE_SIZE = 50;
+const MAX_PAGE_SIZE = 200;
 
 /** @param {URLSearchParams} filters @param {string | null | undefined} cursor @param {AbortSignal} signal
+ * @param {{ brief?: boolean }} [options] Brief pages are longer, and lack variants and quantities.
  * @returns {Promise<{ items: Item[], next_cursor?: string | null }>} */
-export async function findProducts(filters, cursor, signal, limit = PAGE_SIZE) {
+export async function findProducts(filters, cursor, signal, { brief } = {}) {
   const q = filters.get("q");
   const has_image = filters.get("has_image");
   const readable = can("catalog:write") ? Object.keys(STATUSES) : null;
@@ -16,15 +18,19 @@ export async function findProducts(filters, cursor, signal, limit = PAGE_SIZE) {
     category: filters.get("category"),
     status: filters.get("status") ?? readable,
     sort: filters.get("sort") ?? (q ? null : "name"),
-    limit,
+    limit: brief ? MAX_PAGE_SIZE : PAGE_SIZE,
     cursor,
   };
-  if (!q && !has_image) return listProducts(query, signal);
+  if (!q && !has_image)
+    return brief
+      ? api.get("/v1/products", { query, signal })
+      : listProducts(query, signal);
   try {
     const { items, next_cursor } = await api.get("/v1/search", {
       query: { ...query, q, has_image },
       signal,
     });
+    if (brief) return { items, next_cursor };
     const ids = items.map(({ id }) => id);
     return { items: await productsById(ids, signal), next_cursor };
   } catch (error) {

@@ -2,10 +2,9 @@
 import { h } from "../../../lib/dom.js";
 import { number } from "../../../lib/format.js";
 import { toast } from "../../../lib/ui.js";
-import { unitsOf } from "../product.js";
 
 /** @typedef {import("../product.js").Item} Product */
-/** @typedef {Pick<Product, "id" | "status"> & { units: number }} Selected What the actions need to know of a product. */
+/** @typedef {Pick<Product, "id" | "status">} Selected What the actions need to know of a product. */
 
 /** The API accepts no more products in one action. */
 const MAX_SELECTED = 25_000;
@@ -35,10 +34,10 @@ export class Selection {
   /** Selects or deselects products, and returns whether all had room. @param {Product[]} products @param {boolean} isSelected */
   set(products, isSelected) {
     let fits = true;
-    for (const { id, status, variants = [] } of products) {
+    for (const { id, status } of products) {
       if (!isSelected) this.#products.delete(id);
       else if (this.#products.has(id) || this.#products.size < MAX_SELECTED)
-        this.#products.set(id, { id, status, units: unitsOf(variants) });
+        this.#products.set(id, { id, status });
       else fits = false;
     }
     if (!fits)
