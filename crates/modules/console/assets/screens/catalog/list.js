@@ -22,7 +22,7 @@ import { importDialog } from "./import.js";
 import { actions, skippedProducts } from "./list/actions.js";
 import { Edits, moveInColumn, pasteInColumn } from "./list/edits.js";
 import { findProducts } from "./list/find.js";
-import { failureTable } from "./list/parts.js";
+import { confirmPrices, findingTable } from "./list/parts.js";
 import { renderRows } from "./list/rows.js";
 import { Selection } from "./list/selection.js";
 import { STATUSES } from "./product.js";
@@ -175,6 +175,8 @@ export async function list(view) {
   }
 
   async function save() {
+    const { surprises } = edits;
+    if (surprises.length > 0 && !(await confirmPrices(surprises))) return;
     // Text that is typed now would be based on values that are being replaced.
     results.inert = true;
     const saved = await edits.save();
@@ -185,7 +187,7 @@ export async function list(view) {
     const summary = `${plural(failures.length, "change")} could not be saved. Your input is still in the table.`;
     fill(
       problems,
-      failures.length > 0 && [notice("bad", summary), failureTable(failures)],
+      failures.length > 0 && [notice("bad", summary), findingTable(failures, "Not saved", "Reason")],
     );
     update();
     if (failures.length > 0) problems.scrollIntoView({ block: "center" });

@@ -26,6 +26,9 @@ export const COLUMNS = {
   units: "On hand",
 };
 
+/** Factor by which a price can change without a warning, as in the server's previews. */
+const MAX_PRICE_FACTOR = 10;
+
 /** @param {Seen} seen @param {Column} column */
 function savedText({ variant, units, at }, column) {
   if (column === "units") return String(units);
@@ -42,6 +45,24 @@ function editedFields({ variant, column, text, at }) {
   const { starts_at = null, ends_at = null } =
     unlessEnded(variant.sale, at) ?? {};
   return { sale: { price, starts_at, ends_at } };
+}
+
+/** Describes a price that looks like a slip, such as 1950 for 19.50. @param {Edit} edit */
+function surpriseIn(edit) {
+  if (edit.column === "units") return undefined;
+  let fields;
+  try {
+    fields = editedFields(edit);
+  } catch (error) {
+    // Saving explains an invalid price.
+    if (error instanceof Problem) return undefined;
+    throw error;
+  }
+  const before = edit.variant.regular_price;
+  const after = fields.regular_price ?? fields.sale?.price ?? before;
+  const limit = Math.min(before, after) * MAX_PRICE_FACTOR;
+  if (before === 0 || Math.max(before, after) <= limit) return undefined;
+  return `${shopMoney(before)} → ${shopMoney(after)}`;
 }
 
 /** @param {Pick<Edit, "variant" | "column">} edit */
@@ -125,6 +146,13 @@ export class Edits {
     return [...this.#edits.values()].flatMap(({ product, variant, error }) =>
       error ? [{ product, variant, reason: error }] : [],
     );
+  }
+
+  get surprises() {
+    return [...this.#edits.values()].flatMap((edit) => {
+      const reason = surpriseIn(edit);
+      return reason ? [{ ...edit, reason }] : [];
+    });
   }
 
   clear() {

@@ -1,11 +1,12 @@
 // Parts that the list and its dialogs share.
 import { Problem } from "../../../lib/api.js";
 import { h } from "../../../lib/dom.js";
-import { explain, table } from "../../../lib/ui.js";
+import { formDialog } from "../../../lib/forms.js";
+import { explain, notice, table } from "../../../lib/ui.js";
 import { variantName } from "../product.js";
 
 /** @typedef {Omit<import("./writes.js").Change, "fields">} Subject */
-/** @typedef {Subject & { reason: string }} Failure */
+/** @typedef {Subject & { reason: string }} Finding */
 
 /** Shows the name of a product above the options and the SKU of its variant. @param {Subject} subject */
 const nameOf = ({ product, variant }) =>
@@ -31,12 +32,25 @@ export const reasonOf = (error) =>
         .join(" ")
     : explain(error);
 
-/** @param {Failure[]} failures */
-export function failureTable(failures) {
-  /** @type {Columns<Failure>} */
+/** Resolves to whether the user means these prices. @param {Finding[]} surprises */
+export const confirmPrices = (surprises) =>
+  formDialog(
+    {
+      title: "Check these prices",
+      action: "Save anyway",
+      dismiss: "Keep editing",
+      submit() {},
+    },
+    notice("warn", "These prices are far from the present ones."),
+    findingTable(surprises, "Product", "Price"),
+  );
+
+/** @param {Finding[]} findings @param {string} subjectTitle @param {string} reasonTitle */
+export function findingTable(findings, subjectTitle, reasonTitle) {
+  /** @type {Columns<Finding>} */
   const columns = [
-    { title: "Not saved", cell: nameOf },
-    { title: "Reason", kind: "wide", cell: ({ reason }) => reason },
+    { title: subjectTitle, cell: nameOf },
+    { title: reasonTitle, kind: "wide", cell: ({ reason }) => reason },
   ];
-  return h("div", { class: "scrolling" }, table(columns, failures));
+  return h("div", { class: "scrolling" }, table(columns, findings));
 }

@@ -205,6 +205,11 @@ exports.list = async (user) => {
     [100, 400, 500, 9900, 700, 800],
   );
   await user.press("Save");
+  await user.sees("€99.00 → €6.00", user.dialog);
+  await user.confirm("Keep editing");
+  assert.deepEqual(await prices("CAP-M"), [9900]);
+  await user.press("Save");
+  await user.confirm("Save anyway");
   await user.row(/Cap.*€5.00 – €7.00/).waitFor();
 
   // Both ways back lead to the same filter, page and position.
