@@ -254,7 +254,8 @@ impl People {
         });
         let token = Secret(self.keys.new_secret(is_temporary));
         let hash = self.keys.hash(&token.0);
-        let expires_at = rows::insert_link(&mut tx, person.id, hash, creator, LINK_LIFETIME).await?;
+        let expires_at =
+            rows::insert_link(&mut tx, person.id, hash, creator, LINK_LIFETIME).await?;
         self.keys.commit_revocation(tx, &ended).await?;
         Ok(PasswordLink {
             person,

@@ -56,7 +56,9 @@ pub(crate) fn people_problem(error: PeopleError) -> Problem {
         PeopleError::NotFound | PeopleError::InvalidLink => Problem::new(ProblemKind::NOT_FOUND),
         PeopleError::LastOwner => Problem::new(OpsProblem::LAST_OWNER),
         PeopleError::MissingScope(scope) => forbidden(scope),
-        PeopleError::LimitedCaller | PeopleError::TemporaryCaller => Problem::new(ProblemKind::FORBIDDEN),
+        PeopleError::LimitedCaller | PeopleError::TemporaryCaller => {
+            Problem::new(ProblemKind::FORBIDDEN)
+        }
         PeopleError::Unauthenticated => invalid_credentials(),
         _ => Problem::new(ProblemKind::INTERNAL),
     };

@@ -83,7 +83,10 @@ impl SignIn {
             OwnedCheck::new(&self.per_network, caller.network()),
             OwnedCheck::new(&self.per_account, self.bucket_key(email.as_bytes())),
         ];
-        let device = attempt.device.as_ref().filter(|cookie| self.is_signed(cookie, &email));
+        let device = attempt
+            .device
+            .as_ref()
+            .filter(|cookie| self.is_signed(cookie, &email));
         let (queue, mut checks) = match device {
             Some(cookie) => {
                 let check = OwnedCheck::new(&self.per_device, self.bucket_key(&cookie.0));
@@ -97,7 +100,9 @@ impl SignIn {
         let person = self.people.find_by_email(&email).await?;
         // A new password turns a thief's browser into a stranger again.
         if let Some(cookie) = device
-            && person.as_ref().is_none_or(|person| self.device_cookie(person).0 != cookie.0)
+            && person
+                .as_ref()
+                .is_none_or(|person| self.device_cookie(person).0 != cookie.0)
         {
             self.charge(&as_stranger).await?;
             checks.extend(as_stranger);
@@ -141,7 +146,11 @@ impl SignIn {
         let bucket = format!("link:{}", caller.network());
         let checks = [OwnedCheck::new(&self.per_network, bucket)];
         self.charge(&checks).await?;
-        let person = self.people.find_by_link(&token).await.map_err(people_problem)?;
+        let person = self
+            .people
+            .find_by_link(&token)
+            .await
+            .map_err(people_problem)?;
         self.refund(&checks).await;
         passwords::check_new(new_password, &person.email)?;
         let hash = self.hasher.hash(new_password).await?;

@@ -108,7 +108,13 @@ async fn all(people: &People) -> anyhow::Result<Vec<Person>> {
     }
 }
 
-async fn remove(store: &Store, people: &People, keys: &Keys, email: &str, json: bool) -> anyhow::Result<()> {
+async fn remove(
+    store: &Store,
+    people: &People,
+    keys: &Keys,
+    email: &str,
+    json: bool,
+) -> anyhow::Result<()> {
     let id = find(people, email).await?.id;
     people
         .remove(id, None)

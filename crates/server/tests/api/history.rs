@@ -472,7 +472,9 @@ async fn a_preview_warns_of_a_price_jump_but_not_of_its_undo(shop: Shop) {
 }
 
 async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {
-    let id = shop.create("a", json!({"seo_title": "Lamp", "cost": 5})).await;
+    let id = shop
+        .create("a", json!({"seo_title": "Lamp", "cost": 5}))
+        .await;
     let delete = json!({"operation": {"type": "delete"}, "product_ids": [id]});
     let deletion = shop.run(delete.clone()).await;
     shop.execute("UPDATE stanchion_catalog.changes SET diff = replace(replace(diff, 'seo_title', 'motto'), 'cost', 'duty')")
@@ -480,8 +482,10 @@ async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {
     let restore = shop.undo(&deletion).await;
     assert_eq!(each(&restore["skips"], "/field"), json!(["motto"]));
 
-    shop.execute("UPDATE stanchion_catalog.run_items SET skips = replace(skips, 'irreversible', 'embargo')")
-        .await;
+    shop.execute(
+        "UPDATE stanchion_catalog.run_items SET skips = replace(skips, 'irreversible', 'embargo')",
+    )
+    .await;
     let path = format!("/v1/actions/{}/skipped", id_of(&restore));
     assert_eq!(shop.get(&path).await["items"][0]["reason"], "refused");
 

@@ -10,7 +10,9 @@ use stanchion_testkit::SqliteFile;
 use stanchion_web::auth::{ApiKey, QueueSet, Scope};
 use stanchion_web::keys::NewKey;
 
-use crate::world::{Fetch as _, FromWorld as _, Options, Pending as _, World, each, id_of, merged, on, product};
+use crate::world::{
+    Fetch as _, FromWorld as _, Options, Pending as _, World, each, id_of, merged, on, product,
+};
 use shop::{Browser, PASSWORD, Shop, person};
 
 on_both_databases! {
@@ -196,11 +198,21 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
         .created()
         .await;
     for (path, body) in [
-        ("/v1/schedules/report", json!({"cron": "0 3 1 1 *", "job": {"kind": "report", "queue": "reports"}})),
-        ("/v1/webhooks/erp", json!({"url": "https://erp.example/events", "types": ["category.*"]})),
+        (
+            "/v1/schedules/report",
+            json!({"cron": "0 3 1 1 *", "job": {"kind": "report", "queue": "reports"}}),
+        ),
+        (
+            "/v1/webhooks/erp",
+            json!({"url": "https://erp.example/events", "types": ["category.*"]}),
+        ),
     ] {
         for (owner, path) in [(&max, path.to_owned()), (&ann, format!("{path}-of-ann"))] {
-            let status = shop.request(owner, Method::PUT, &path).json(&body).status().await;
+            let status = shop
+                .request(owner, Method::PUT, &path)
+                .json(&body)
+                .status()
+                .await;
             assert!(status.is_success(), "{path}: {status}");
         }
     }
@@ -234,7 +246,10 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
         .ok()
         .await;
     assert_eq!(details["valid_keys"], json!([]));
-    assert_eq!(each(&details["creations"], "/name"), json!(["friend@shop.example", "report", "erp"]));
+    assert_eq!(
+        each(&details["creations"], "/name"),
+        json!(["friend@shop.example", "report", "erp"])
+    );
     shop.invite(&shop.key, "max", "editor").created().await;
 }
 
@@ -244,10 +259,15 @@ async fn no_mitigation_keeps_an_owner_from_signing_in_to_end_it() {
     let link = shop.invite(&shop.key, "ann", "owner").created().await;
     for (name, effect) in [
         ("frozen", json!({"switch": "read-only", "enabled": true})),
-        ("closed", json!({"scope": "class:writes", "requests_per_second": 0})),
+        (
+            "closed",
+            json!({"scope": "class:writes", "requests_per_second": 0}),
+        ),
     ] {
         let body = merged(effect, &json!({"ttl_seconds": 600, "reason": "test"}));
-        let start = shop.world.request(Method::PUT, &format!("/v1/mitigations/{name}"));
+        let start = shop
+            .world
+            .request(Method::PUT, &format!("/v1/mitigations/{name}"));
         start.bearer_auth(&shop.key).json(&body).fetch().ok().await;
     }
     shop.use_link(&link, PASSWORD).created().await;
@@ -259,13 +279,22 @@ async fn no_mitigation_keeps_an_owner_from_signing_in_to_end_it() {
 async fn a_role_from_a_later_release_is_listed_and_kept_but_grants_nothing(shop: Shop) {
     let world = &shop.world;
     shop.join("ed", "editor").await;
-    let update = Query::new("later_role", "UPDATE stanchion_web.people SET role = 'buyer'");
+    let update = Query::new(
+        "later_role",
+        "UPDATE stanchion_web.people SET role = 'buyer'",
+    );
     update.execute(&world.store).await.unwrap();
     let ed = Browser::new(shop.sign_in("ed", PASSWORD).fetch().await).await;
-    let current = shop.request(&ed, Method::GET, "/v1/keys/current").fetch().ok().await;
+    let current = shop
+        .request(&ed, Method::GET, "/v1/keys/current")
+        .fetch()
+        .ok()
+        .await;
     assert_eq!(current["scopes"], json!([]));
 
-    let rename = world.request(Method::PATCH, &ed.path).json(&json!({"name": "Edgar"}));
+    let rename = world
+        .request(Method::PATCH, &ed.path)
+        .json(&json!({"name": "Edgar"}));
     rename.bearer_auth(&shop.key).fetch().ok().await;
     let page = world.get_as(&shop.key, "/v1/people").fetch().ok().await;
     assert_eq!(each(&page["items"], "/role"), json!(["buyer"]));
@@ -294,17 +323,29 @@ async fn a_temporary_key_leads_to_no_access_outside_its_process() {
         created_by: None,
     };
     let created = world.keys.create_temporary(new).await.unwrap();
-    let key = ApiKey { id: created.record.id, secret: created.secret };
-    let demo = Shop { world, key: key.to_string() };
+    let key = ApiKey {
+        id: created.record.id,
+        secret: created.secret,
+    };
+    let demo = Shop {
+        world,
+        key: key.to_string(),
+    };
 
     let max = demo.join("max", "owner").await;
     let post = |path: &str| demo.request(&max, Method::POST, path);
     let spare = json!({"name": "spare", "scopes": ["ops"]});
     let spare = post("/v1/keys").json(&spare).fetch().created().await;
-    let link = post("/v1/people").json(&person("friend", "owner")).fetch().created().await;
+    let link = post("/v1/people")
+        .json(&person("friend", "owner"))
+        .fetch()
+        .created()
+        .await;
     for (shop, works) in [(&other, false), (&demo, true)] {
         assert_eq!(shop.is_signed_in(&max).await, works);
-        let with_spare = shop.world.get_as(spare["key"].as_str().unwrap(), "/v1/people");
+        let with_spare = shop
+            .world
+            .get_as(spare["key"].as_str().unwrap(), "/v1/people");
         for status in [
             with_spare.status().await,
             shop.sign_in("max", PASSWORD).status().await,

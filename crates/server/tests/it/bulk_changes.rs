@@ -95,7 +95,8 @@ async fn a_locked_product_is_skipped() {
 async fn a_product_that_the_database_rejects_is_skipped() {
     let site = Site::new();
     let server = open(&site, 3).await;
-    let reject = "CREATE TRIGGER reject BEFORE UPDATE ON stanchion_catalog_variants WHEN old.sku = 'P-1'
+    let reject =
+        "CREATE TRIGGER reject BEFORE UPDATE ON stanchion_catalog_variants WHEN old.sku = 'P-1'
         BEGIN SELECT RAISE(ABORT, 'a local rule'); END";
     site.execute(reject).await;
     assert_skips_the_second(&server, "a technical problem").await;

@@ -135,8 +135,7 @@ pub(super) async fn created_by_person(
             SELECT child.id FROM created JOIN stanchion_web.keys AS child ON child.creator_key = created.id
         )
         SELECT id FROM created";
-    let list = Query::new("key_by_person", sql)
-        .bind(person);
+    let list = Query::new("key_by_person", sql).bind(person);
     list.read(store, |row| row.get("id")).await
 }
 

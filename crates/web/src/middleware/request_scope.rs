@@ -143,7 +143,10 @@ impl<'a> RequestScope<'a> {
         } else if response.status().is_server_error() {
             tracing::warn!(status, duration_ms, detail, "request failed");
         } else if took > self.shared.config.slow_request()
-            && !matches!(self.route.info.kind, RouteKind::LongPoll | RouteKind::SignIn)
+            && !matches!(
+                self.route.info.kind,
+                RouteKind::LongPoll | RouteKind::SignIn
+            )
         {
             tracing::info!(status, duration_ms, detail, "slow request");
         } else {

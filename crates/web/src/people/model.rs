@@ -93,7 +93,9 @@ pub enum PeopleError {
     )]
     LimitedCaller,
     /// The change would outlive the caller's temporary credentials.
-    #[error("the demo can only change people who were invited in the demo; use `stanchion people` instead")]
+    #[error(
+        "the demo can only change people who were invited in the demo; use `stanchion people` instead"
+    )]
     TemporaryCaller,
     /// The credentials were valid when the request began.
     #[error("the credentials are no longer valid; sign in again")]

@@ -86,8 +86,7 @@ pub(super) async fn insert(
 }
 
 pub(super) async fn update(tx: &mut Tx, person: &Person) -> Result<(), StoreError> {
-    let sql =
-        "UPDATE stanchion_web.people SET name = $2, role = $3, password_hash = $4, process_tag = $5 WHERE id = $1";
+    let sql = "UPDATE stanchion_web.people SET name = $2, role = $3, password_hash = $4, process_tag = $5 WHERE id = $1";
     let update = Query::new("person_update", sql)
         .bind(person.id)
         .bind(person.name.clone())

@@ -316,7 +316,13 @@ pub(super) fn fingerprint<'a>(
         slug: _,
         origin: _,
     } = fields;
-    let texts = (name, description, description_html, seo_title, seo_description);
+    let texts = (
+        name,
+        description,
+        description_html,
+        seo_title,
+        seo_description,
+    );
     let others = (status, categories, options, attributes, private_attributes);
     let mut variants: Vec<_> = variants.collect();
     variants.sort_unstable_by(|one, other| one.sku.cmp(&other.sku));

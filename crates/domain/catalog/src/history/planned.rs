@@ -107,7 +107,9 @@ impl SkipReason {
             Self::SkuTaken => "Its SKU is in use.",
             Self::Expired => "It was deleted more than 30 days ago.",
             Self::Irreversible => "This change cannot be undone.",
-            Self::Failed => "It could not be saved because of a technical problem. Try again later.",
+            Self::Failed => {
+                "It could not be saved because of a technical problem. Try again later."
+            }
             Self::Refused => "It cannot be changed.",
         }
     }

@@ -57,8 +57,12 @@ impl Catalog {
     pub(crate) fn with_record(&self, current: Option<&Product>, mut write: Write) -> Write {
         if self.action.is_some() {
             let diff = Diff::of_write(current, &write);
-            write.record =
-                self.new_record(ChangeKind::of_write(&write), None, &write.fields.name, &diff);
+            write.record = self.new_record(
+                ChangeKind::of_write(&write),
+                None,
+                &write.fields.name,
+                &diff,
+            );
         }
         write
     }

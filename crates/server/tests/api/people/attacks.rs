@@ -4,10 +4,10 @@ use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder};
 use serde_json::json;
 use stanchion_testkit::{assert_contains, assert_lacks};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
 use stanchion_web::Secret;
 use stanchion_web::auth::ApiKey;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 
 use super::shop::{PASSWORD, Shop};
 use crate::world::{Fetch as _, FromWorld as _, Pending as _, World, header};
