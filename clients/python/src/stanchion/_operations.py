@@ -43,6 +43,119 @@ class Operations(Transport):
         index. During a database outage, the server stays ready as long as it can return cached products."""
         return cast("str", self._send(Route("GET", "/readyz", "safe", "text"), options))
 
+    def list_actions(
+        self,
+        *,
+        author: str | None = None,
+        hide_edits: bool | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.ActionPage:
+        """List the actions of the last 90 days (`GET /v1/actions`).
+
+        An action is one save, import, bulk change or undo. A save or an import that changes nothing is not listed."""
+        return cast(
+            "types.ActionPage",
+            self._send(
+                Route(
+                    "GET",
+                    "/v1/actions",
+                    "safe",
+                    "json",
+                    query={"author": author, "hide_edits": hide_edits, "limit": limit, "cursor": cursor},
+                ),
+                options,
+            ),
+        )
+
+    def iterate_actions(
+        self,
+        *,
+        author: str | None = None,
+        hide_edits: bool | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> Iterator[types.Action]:
+        """Iterate over the items of all pages of `list_actions`."""
+        while True:
+            page = self.list_actions(author=author, hide_edits=hide_edits, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    def start_action(
+        self, body: types.ActionInput, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Action:
+        """Start a bulk change or an undo (`POST /v1/actions`).
+
+        The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished`
+        is true, and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that
+        have units, unless you also have the scope `stock:write`.
+
+        Send an `Idempotency-Key`, so that a retry does not raise the prices a second time."""
+        return cast(
+            "types.Action", self._send(Route("POST", "/v1/actions", "keyed", "json", body=body, idempotency_key=idempotency_key), options)
+        )
+
+    def preview_action(self, body: types.ActionInput, **options: Unpack[RequestOptions]) -> types.ActionPreview:
+        """Preview a bulk change or an undo (`POST /v1/actions/preview`).
+
+        Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It takes no locks either, so it
+        cannot foresee that a cart, an order or a bundle prevents a change."""
+        return cast("types.ActionPreview", self._send(Route("POST", "/v1/actions/preview", "safe", "json", body=body), options))
+
+    def get_action(self, id: str, **options: Unpack[RequestOptions]) -> types.Action:
+        """Get an action and its progress (`GET /v1/actions/{id}`)."""
+        return cast("types.Action", self._send(Route("GET", f"/v1/actions/{segment(id)}", "safe", "json"), options))
+
+    def list_action_changes(
+        self, id: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.HistoryPage:
+        """List an action's changes (`GET /v1/actions/{id}/changes`).
+
+        They are sorted by product id. `limit` counts products, and an import can change a product more than once."""
+        return cast(
+            "types.HistoryPage",
+            self._send(
+                Route("GET", f"/v1/actions/{segment(id)}/changes", "safe", "json", query={"limit": limit, "cursor": cursor}), options
+            ),
+        )
+
+    def iterate_action_changes(
+        self, id: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.HistoryEntry]:
+        """Iterate over the items of all pages of `list_action_changes`."""
+        while True:
+            page = self.list_action_changes(id, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    def list_skipped_changes(
+        self, id: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.SkippedChangePage:
+        """List the changes that a bulk change or an undo has skipped (`GET /v1/actions/{id}/skipped`).
+
+        `limit` counts products, each of which can have several skipped fields. The list is final once the action has finished."""
+        return cast(
+            "types.SkippedChangePage",
+            self._send(
+                Route("GET", f"/v1/actions/{segment(id)}/skipped", "safe", "json", query={"limit": limit, "cursor": cursor}), options
+            ),
+        )
+
+    def iterate_skipped_changes(
+        self, id: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.SkippedChange]:
+        """Iterate over the items of all pages of `list_skipped_changes`."""
+        while True:
+            page = self.list_skipped_changes(id, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
     def investigate_alerts(self, body: types.AlertNotification, **options: Unpack[RequestOptions]) -> types.AlertResults:
         """Investigate alerts (`POST /v1/alerts`).
 
@@ -685,6 +798,64 @@ class Operations(Transport):
         counted."""
         return cast("types.Overview", self._send(Route("GET", "/v1/overview", "safe", "json"), options))
 
+    def set_password(self, body: types.PasswordInput, **options: Unpack[RequestOptions]) -> types.Session:
+        """Set a password with a link (`POST /v1/password`).
+
+        This uses up the link and starts a session. A link that is unknown, used or expired gets 404."""
+        return cast("types.Session", self._send(Route("POST", "/v1/password", "never", "json", body=body), options))
+
+    def list_people(self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PersonPage:
+        """List people (`GET /v1/people`).
+
+        Invited and removed people are included."""
+        return cast(
+            "types.PersonPage", self._send(Route("GET", "/v1/people", "safe", "json", query={"limit": limit, "cursor": cursor}), options)
+        )
+
+    def iterate_people(
+        self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.Person]:
+        """Iterate over the items of all pages of `list_people`."""
+        while True:
+            page = self.list_people(limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    def invite_person(self, body: types.PersonInput, **options: Unpack[RequestOptions]) -> types.PasswordLink:
+        """Invite a person (`POST /v1/people`).
+
+        The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
+
+        To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people,
+        and neither can API keys that expire or are limited to certain queues."""
+        return cast("types.PasswordLink", self._send(Route("POST", "/v1/people", "never", "json", body=body), options))
+
+    def get_person(self, id: str, **options: Unpack[RequestOptions]) -> types.PersonDetails:
+        """Get a person and what they have set up (`GET /v1/people/{id}`)."""
+        return cast("types.PersonDetails", self._send(Route("GET", f"/v1/people/{segment(id)}", "safe", "json"), options))
+
+    def delete_person(self, id: str, **options: Unpack[RequestOptions]) -> types.PersonDetails:
+        """Remove a person (`DELETE /v1/people/{id}`).
+
+        All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks
+        that they set up keep working, and the response lists them."""
+        return cast("types.PersonDetails", self._send(Route("DELETE", f"/v1/people/{segment(id)}", "never", "json"), options))
+
+    def update_person(self, id: str, body: types.PersonPatch, **options: Unpack[RequestOptions]) -> types.Person:
+        """Change a person's name or role (`PATCH /v1/people/{id}`).
+
+        A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created
+        for others."""
+        return cast("types.Person", self._send(Route("PATCH", f"/v1/people/{segment(id)}", "never", "json", body=body), options))
+
+    def create_password_link(self, id: str, **options: Unpack[RequestOptions]) -> types.PasswordLink:
+        """Reset a password (`POST /v1/people/{id}/password-link`).
+
+        This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
+        `stanchion people reset-password` can reset the last owner's password."""
+        return cast("types.PasswordLink", self._send(Route("POST", f"/v1/people/{segment(id)}/password-link", "never", "json"), options))
+
     def list_products(
         self,
         *,
@@ -816,7 +987,9 @@ class Operations(Transport):
         Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they
         have not seen. The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location
         also requires the scope `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in
-        a bundle of another product."""
+        a bundle of another product.
+
+        For 30 days, you can restore it by undoing the action with `POST /v1/actions`."""
         return cast("None", self._send(Route("DELETE", f"/v1/products/{segment(product)}", "never", "json", if_match=if_match), options))
 
     def update_product(self, product: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Product:
@@ -833,6 +1006,30 @@ class Operations(Transport):
             "types.Product",
             self._send(Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
         )
+
+    def list_product_history(
+        self, product: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.HistoryPage:
+        """List a product's changes, newest first (`GET /v1/products/{product}/history`).
+
+        It requires `catalog:write`, because it includes drafts and private fields. A deleted product keeps its history under its id,
+        and an unknown id has none."""
+        return cast(
+            "types.HistoryPage",
+            self._send(
+                Route("GET", f"/v1/products/{segment(product)}/history", "safe", "json", query={"limit": limit, "cursor": cursor}), options
+            ),
+        )
+
+    def iterate_product_history(
+        self, product: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.HistoryEntry]:
+        """Iterate over the items of all pages of `list_product_history`."""
+        while True:
+            page = self.list_product_history(product, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
 
     def create_image(
         self,
@@ -1274,6 +1471,24 @@ class Operations(Transport):
             "types.Synonyms", self._send(Route("PUT", "/v1/search/synonyms", "never", "json", body=body, if_match=if_match), options)
         )
 
+    def create_session(self, body: types.SessionInput, **options: Unpack[RequestOptions]) -> types.Session:
+        """Sign in (`POST /v1/session`).
+
+        This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is
+        extended. Wrong passwords are rate limited, and pages of other origins get 403."""
+        return cast("types.Session", self._send(Route("POST", "/v1/session", "never", "json", body=body), options))
+
+    def delete_session(self, **options: Unpack[RequestOptions]) -> None:
+        """Sign out (`DELETE /v1/session`)."""
+        return cast("None", self._send(Route("DELETE", "/v1/session", "never", "json"), options))
+
+    def extend_session(self, **options: Unpack[RequestOptions]) -> None:
+        """Extend your session (`POST /v1/session/extend`).
+
+        The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a
+        screen that refreshes itself does not prove that someone is there."""
+        return cast("None", self._send(Route("POST", "/v1/session/extend", "never", "json"), options))
+
     def get_shop(self, **options: Unpack[RequestOptions]) -> types.Shop:
         """Get the shop's currency (`GET /v1/shop`)."""
         return cast("types.Shop", self._send(Route("GET", "/v1/shop", "safe", "json"), options))
@@ -1577,9 +1792,8 @@ class Operations(Transport):
     def list_price_changes(self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PriceHistory:
         """List the changes of a variant's price (`GET /v1/variants/{id}/prices`).
 
-        Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show
-        the lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
-        published."""
+        Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. It requires
+        `catalog:write`, because it includes the prices from before the product was published."""
         return cast(
             "types.PriceHistory",
             self._send(Route("GET", f"/v1/variants/{segment(id)}/prices", "safe", "json", query={"cursor": cursor}), options),
@@ -1737,6 +1951,123 @@ class AsyncOperations(AsyncTransport):
         server is not shutting down. A server that is still building its search index waits for it only while another server has an
         index. During a database outage, the server stays ready as long as it can return cached products."""
         return cast("str", await self._send(Route("GET", "/readyz", "safe", "text"), options))
+
+    async def list_actions(
+        self,
+        *,
+        author: str | None = None,
+        hide_edits: bool | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.ActionPage:
+        """List the actions of the last 90 days (`GET /v1/actions`).
+
+        An action is one save, import, bulk change or undo. A save or an import that changes nothing is not listed."""
+        return cast(
+            "types.ActionPage",
+            await self._send(
+                Route(
+                    "GET",
+                    "/v1/actions",
+                    "safe",
+                    "json",
+                    query={"author": author, "hide_edits": hide_edits, "limit": limit, "cursor": cursor},
+                ),
+                options,
+            ),
+        )
+
+    async def iterate_actions(
+        self,
+        *,
+        author: str | None = None,
+        hide_edits: bool | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> AsyncIterator[types.Action]:
+        """Iterate over the items of all pages of `list_actions`."""
+        while True:
+            page = await self.list_actions(author=author, hide_edits=hide_edits, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    async def start_action(
+        self, body: types.ActionInput, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Action:
+        """Start a bulk change or an undo (`POST /v1/actions`).
+
+        The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished`
+        is true, and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that
+        have units, unless you also have the scope `stock:write`.
+
+        Send an `Idempotency-Key`, so that a retry does not raise the prices a second time."""
+        return cast(
+            "types.Action",
+            await self._send(Route("POST", "/v1/actions", "keyed", "json", body=body, idempotency_key=idempotency_key), options),
+        )
+
+    async def preview_action(self, body: types.ActionInput, **options: Unpack[RequestOptions]) -> types.ActionPreview:
+        """Preview a bulk change or an undo (`POST /v1/actions/preview`).
+
+        Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It takes no locks either, so it
+        cannot foresee that a cart, an order or a bundle prevents a change."""
+        return cast("types.ActionPreview", await self._send(Route("POST", "/v1/actions/preview", "safe", "json", body=body), options))
+
+    async def get_action(self, id: str, **options: Unpack[RequestOptions]) -> types.Action:
+        """Get an action and its progress (`GET /v1/actions/{id}`)."""
+        return cast("types.Action", await self._send(Route("GET", f"/v1/actions/{segment(id)}", "safe", "json"), options))
+
+    async def list_action_changes(
+        self, id: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.HistoryPage:
+        """List an action's changes (`GET /v1/actions/{id}/changes`).
+
+        They are sorted by product id. `limit` counts products, and an import can change a product more than once."""
+        return cast(
+            "types.HistoryPage",
+            await self._send(
+                Route("GET", f"/v1/actions/{segment(id)}/changes", "safe", "json", query={"limit": limit, "cursor": cursor}), options
+            ),
+        )
+
+    async def iterate_action_changes(
+        self, id: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.HistoryEntry]:
+        """Iterate over the items of all pages of `list_action_changes`."""
+        while True:
+            page = await self.list_action_changes(id, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    async def list_skipped_changes(
+        self, id: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.SkippedChangePage:
+        """List the changes that a bulk change or an undo has skipped (`GET /v1/actions/{id}/skipped`).
+
+        `limit` counts products, each of which can have several skipped fields. The list is final once the action has finished."""
+        return cast(
+            "types.SkippedChangePage",
+            await self._send(
+                Route("GET", f"/v1/actions/{segment(id)}/skipped", "safe", "json", query={"limit": limit, "cursor": cursor}), options
+            ),
+        )
+
+    async def iterate_skipped_changes(
+        self, id: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.SkippedChange]:
+        """Iterate over the items of all pages of `list_skipped_changes`."""
+        while True:
+            page = await self.list_skipped_changes(id, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
 
     async def investigate_alerts(self, body: types.AlertNotification, **options: Unpack[RequestOptions]) -> types.AlertResults:
         """Investigate alerts (`POST /v1/alerts`).
@@ -2398,6 +2729,70 @@ class AsyncOperations(AsyncTransport):
         counted."""
         return cast("types.Overview", await self._send(Route("GET", "/v1/overview", "safe", "json"), options))
 
+    async def set_password(self, body: types.PasswordInput, **options: Unpack[RequestOptions]) -> types.Session:
+        """Set a password with a link (`POST /v1/password`).
+
+        This uses up the link and starts a session. A link that is unknown, used or expired gets 404."""
+        return cast("types.Session", await self._send(Route("POST", "/v1/password", "never", "json", body=body), options))
+
+    async def list_people(
+        self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.PersonPage:
+        """List people (`GET /v1/people`).
+
+        Invited and removed people are included."""
+        return cast(
+            "types.PersonPage",
+            await self._send(Route("GET", "/v1/people", "safe", "json", query={"limit": limit, "cursor": cursor}), options),
+        )
+
+    async def iterate_people(
+        self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.Person]:
+        """Iterate over the items of all pages of `list_people`."""
+        while True:
+            page = await self.list_people(limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    async def invite_person(self, body: types.PersonInput, **options: Unpack[RequestOptions]) -> types.PasswordLink:
+        """Invite a person (`POST /v1/people`).
+
+        The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
+
+        To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people,
+        and neither can API keys that expire or are limited to certain queues."""
+        return cast("types.PasswordLink", await self._send(Route("POST", "/v1/people", "never", "json", body=body), options))
+
+    async def get_person(self, id: str, **options: Unpack[RequestOptions]) -> types.PersonDetails:
+        """Get a person and what they have set up (`GET /v1/people/{id}`)."""
+        return cast("types.PersonDetails", await self._send(Route("GET", f"/v1/people/{segment(id)}", "safe", "json"), options))
+
+    async def delete_person(self, id: str, **options: Unpack[RequestOptions]) -> types.PersonDetails:
+        """Remove a person (`DELETE /v1/people/{id}`).
+
+        All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks
+        that they set up keep working, and the response lists them."""
+        return cast("types.PersonDetails", await self._send(Route("DELETE", f"/v1/people/{segment(id)}", "never", "json"), options))
+
+    async def update_person(self, id: str, body: types.PersonPatch, **options: Unpack[RequestOptions]) -> types.Person:
+        """Change a person's name or role (`PATCH /v1/people/{id}`).
+
+        A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created
+        for others."""
+        return cast("types.Person", await self._send(Route("PATCH", f"/v1/people/{segment(id)}", "never", "json", body=body), options))
+
+    async def create_password_link(self, id: str, **options: Unpack[RequestOptions]) -> types.PasswordLink:
+        """Reset a password (`POST /v1/people/{id}/password-link`).
+
+        This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
+        `stanchion people reset-password` can reset the last owner's password."""
+        return cast(
+            "types.PasswordLink", await self._send(Route("POST", f"/v1/people/{segment(id)}/password-link", "never", "json"), options)
+        )
+
     async def list_products(
         self,
         *,
@@ -2531,7 +2926,9 @@ class AsyncOperations(AsyncTransport):
         Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they
         have not seen. The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location
         also requires the scope `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in
-        a bundle of another product."""
+        a bundle of another product.
+
+        For 30 days, you can restore it by undoing the action with `POST /v1/actions`."""
         return cast(
             "None", await self._send(Route("DELETE", f"/v1/products/{segment(product)}", "never", "json", if_match=if_match), options)
         )
@@ -2552,6 +2949,31 @@ class AsyncOperations(AsyncTransport):
             "types.Product",
             await self._send(Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
         )
+
+    async def list_product_history(
+        self, product: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.HistoryPage:
+        """List a product's changes, newest first (`GET /v1/products/{product}/history`).
+
+        It requires `catalog:write`, because it includes drafts and private fields. A deleted product keeps its history under its id,
+        and an unknown id has none."""
+        return cast(
+            "types.HistoryPage",
+            await self._send(
+                Route("GET", f"/v1/products/{segment(product)}/history", "safe", "json", query={"limit": limit, "cursor": cursor}), options
+            ),
+        )
+
+    async def iterate_product_history(
+        self, product: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.HistoryEntry]:
+        """Iterate over the items of all pages of `list_product_history`."""
+        while True:
+            page = await self.list_product_history(product, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
 
     async def create_image(
         self,
@@ -2999,6 +3421,24 @@ class AsyncOperations(AsyncTransport):
             "types.Synonyms", await self._send(Route("PUT", "/v1/search/synonyms", "never", "json", body=body, if_match=if_match), options)
         )
 
+    async def create_session(self, body: types.SessionInput, **options: Unpack[RequestOptions]) -> types.Session:
+        """Sign in (`POST /v1/session`).
+
+        This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is
+        extended. Wrong passwords are rate limited, and pages of other origins get 403."""
+        return cast("types.Session", await self._send(Route("POST", "/v1/session", "never", "json", body=body), options))
+
+    async def delete_session(self, **options: Unpack[RequestOptions]) -> None:
+        """Sign out (`DELETE /v1/session`)."""
+        return cast("None", await self._send(Route("DELETE", "/v1/session", "never", "json"), options))
+
+    async def extend_session(self, **options: Unpack[RequestOptions]) -> None:
+        """Extend your session (`POST /v1/session/extend`).
+
+        The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a
+        screen that refreshes itself does not prove that someone is there."""
+        return cast("None", await self._send(Route("POST", "/v1/session/extend", "never", "json"), options))
+
     async def get_shop(self, **options: Unpack[RequestOptions]) -> types.Shop:
         """Get the shop's currency (`GET /v1/shop`)."""
         return cast("types.Shop", await self._send(Route("GET", "/v1/shop", "safe", "json"), options))
@@ -3311,9 +3751,8 @@ class AsyncOperations(AsyncTransport):
     async def list_price_changes(self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PriceHistory:
         """List the changes of a variant's price (`GET /v1/variants/{id}/prices`).
 
-        Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show
-        the lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
-        published."""
+        Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. It requires
+        `catalog:write`, because it includes the prices from before the product was published."""
         return cast(
             "types.PriceHistory",
             await self._send(Route("GET", f"/v1/variants/{segment(id)}/prices", "safe", "json", query={"cursor": cursor}), options),

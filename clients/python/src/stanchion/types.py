@@ -24,6 +24,58 @@ class AcceptedImage(TypedDict):
     """
 
 
+ActionKind: TypeAlias = Literal["edit", "import", "bulk", "undo"]
+"""
+The kinds of actions.
+"""
+
+
+class ActionProgress(TypedDict):
+    """
+    The progress of a bulk change or an undo, in products.
+    """
+
+    total: int
+    """
+    All products.
+    """
+    done: int
+    """
+    Those that were changed, were skipped, or needed no change.
+    """
+    skipped: int
+    """
+    Those that were skipped, as a whole or in some fields.
+    """
+    finished: bool
+    """
+    Whether the action has ended.
+    """
+
+
+class ActionWarning(TypedDict):
+    """
+    All warnings of one kind.
+    """
+
+    kind: str
+    """
+    `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half.
+    """
+    message: str
+    """
+    Explanation, as a sentence.
+    """
+    count: int
+    """
+    Number of variants.
+    """
+    example: str
+    """
+    One of them.
+    """
+
+
 class Activity(TypedDict):
     """
     A service's activity during a four-second interval.
@@ -187,6 +239,23 @@ Stock level of a SKU as shoppers see it, without counts. The values are ordered 
 """
 
 
+BulkOperationType: TypeAlias = Literal[
+    "set_price",
+    "add_to_price",
+    "scale_price",
+    "start_sale",
+    "end_sale",
+    "set_status",
+    "add_category",
+    "set_main_category",
+    "delete",
+    "undo",
+]
+"""
+The types of bulk operations.
+"""
+
+
 class BurnRate(TypedDict):
     """
     Speed at which the error budget is used. At a rate of 1 it lasts exactly 30 days.
@@ -216,6 +285,12 @@ class BurnRate(TypedDict):
     """
     Whether both rates exceed the threshold.
     """
+
+
+CatalogChangeKind: TypeAlias = Literal["created", "updated", "deleted", "restored"]
+"""
+The kinds of changes in the history.
+"""
 
 
 class Category(TypedDict):
@@ -381,6 +456,29 @@ ChangeKind: TypeAlias = Literal["created", "updated", "deleted"]
 """
 Kind of a change.
 """
+
+
+class ChangeSubject(TypedDict):
+    """
+    The product or category that a change concerns.
+    """
+
+    kind: CatalogChangeKind
+    """
+    The kind of the change.
+    """
+    product_id: NotRequired[str]
+    """
+    Id of the product.
+    """
+    category: NotRequired[str]
+    """
+    Key of the category.
+    """
+    name: str
+    """
+    Its name at that time.
+    """
 
 
 class Check(TypedDict):
@@ -681,11 +779,11 @@ class CurrentKey(TypedDict):
 
     id: NotRequired[str | None]
     """
-    Id of the API key; `null` for a token.
+    Id of the API key; `null` for a person or a token.
     """
     name: str
     """
-    Name of the API key, or subject of the token.
+    Name of the API key or the person, or subject of the token.
     """
     scopes: list[str]
     """
@@ -1054,6 +1152,33 @@ class FieldChange(TypedDict):
     new: Any
     """
     Value after the import; `null` if there is none.
+    """
+
+
+class FieldDiff(TypedDict):
+    """
+    A field with its values before and after a change.
+    """
+
+    field: str
+    """
+    Name of the field, `attributes.NAME`, `private_attributes.NAME`, `images`, or `variant` for an added or removed variant.
+    """
+    variant_id: NotRequired[str]
+    """
+    Id of the variant that has the field.
+    """
+    sku: NotRequired[str]
+    """
+    That variant's SKU.
+    """
+    before: Any
+    """
+    The old value; `null` if there was none.
+    """
+    after: Any
+    """
+    The new value; `null` if there is none.
     """
 
 
@@ -1589,7 +1714,7 @@ class Key(TypedDict):
     """
     created_by: NotRequired[str | None]
     """
-    Creator: `key:` and the id of another key, or `token:` and the subject of a token. `null` for the command line.
+    Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token. `null` for the command line.
     """
 
 
@@ -1909,6 +2034,43 @@ class Overview(TypedDict):
     """
     Services that this server uses, by name.
     """
+
+
+class PasswordInput(TypedDict):
+    """
+    A password, and the link that allows setting it.
+    """
+
+    token: str
+    """
+    The link's token.
+    """
+    new_password: str
+    """
+    The new password.
+    """
+
+
+class PersonCreation(TypedDict):
+    """
+    Something that a person has set up.
+    """
+
+    kind: str
+    """
+    `person`, `schedule` or `webhook`.
+    """
+    name: str
+    """
+    The person's email address, or the name of the schedule or the webhook.
+    """
+
+
+PersonRole: TypeAlias = Literal["owner", "editor", "warehouse"]
+"""
+A person's role. An `owner` has all scopes, an `editor` has `catalog:write` and `stock:read`, and `warehouse` has `catalog:read` and
+`stock:write`.
+"""
 
 
 class Policy(TypedDict):
@@ -2608,6 +2770,25 @@ class SearchedCategory(CategoryLink):
     """
 
 
+class SessionInput(TypedDict):
+    """
+    A person's credentials.
+    """
+
+    email: str
+    """
+    Email address, in upper or lower case.
+    """
+    password: str
+    """
+    Current password.
+    """
+    new_password: NotRequired[str]
+    """
+    Changes the password, and ends the person's other sessions.
+    """
+
+
 class Shop(TypedDict):
     """
     The shop.
@@ -2684,6 +2865,21 @@ class ShopInput(TypedDict):
     """
     Ignored, so that you can send back the response to a `GET`.
     """
+
+
+SkippedChangeReason: TypeAlias = Literal[
+    "changed",
+    "missing",
+    "has_stock",
+    "sku_taken",
+    "expired",
+    "irreversible",
+    "failed",
+    "refused",
+]
+"""
+The reasons for leaving out a change.
+"""
 
 
 SkippedReason: TypeAlias = Literal["duplicate", "args_too_large", "no_match", "busy"]
@@ -3632,6 +3828,57 @@ class BadLine(TypedDict):
     """
 
 
+class BulkOperation(TypedDict):
+    """
+    An operation on each product, or on all its variants. It must have only the fields of its `type`.
+    """
+
+    type: BulkOperationType
+    """
+    The type of the operation.
+    """
+    amount: NotRequired[int | None]
+    """
+    For `set_price` and `add_to_price`: an amount in minor units. A negative one lowers the price.
+    """
+    basis_points: NotRequired[int | None]
+    """
+    Hundredths of a percent. For `scale_price`, 500 adds 5 % and -500 subtracts it. For `start_sale`, 2000 is 20 % off. Prices are
+    rounded half up.
+    """
+    starts_at: NotRequired[str | None]
+    """
+    For `start_sale`: its start; by default at once.
+    """
+    ends_at: NotRequired[str | None]
+    """
+    For `start_sale`: its end; by default none.
+    """
+    status: NotRequired[ProductStatus]
+    """
+    For `set_status`: the new status.
+    """
+    category: NotRequired[str | None]
+    """
+    For `add_category` and `set_main_category`: the category's key.
+    """
+    action_id: NotRequired[str | None]
+    """
+    For `undo`: the action to revert.
+    """
+
+
+class CatalogChange(ChangeSubject):
+    """
+    A change of one product or category.
+    """
+
+    fields: list[FieldDiff]
+    """
+    The changed fields; empty for a new or restored product.
+    """
+
+
 Change: TypeAlias = (
     ProductFeedChange | StockFeedChange | ImageFeedChange | JobFeedChange | ReservationFeedChange | CategoryFeedChange | ShortageFeedChange
 )
@@ -4002,6 +4249,48 @@ class HeartbeatInput(TypedDict):
     New duration of the lease, starting now; by default the lease keeps its duration.
     """
     progress: NotRequired[ProgressInput | None]
+
+
+class HistoryEntry(CatalogChange):
+    """
+    A recorded change with its author.
+    """
+
+    action_id: str
+    """
+    Id of its action.
+    """
+    action_kind: ActionKind
+    """
+    The kind of its action.
+    """
+    author_id: str
+    """
+    Id of the author.
+    """
+    author_name: str
+    """
+    The author's name at that time.
+    """
+    changed_at: str
+    """
+    Time of the change.
+    """
+
+
+class HistoryPage(TypedDict):
+    """
+    Page of recorded changes.
+    """
+
+    items: list[HistoryEntry]
+    """
+    The changes.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    Value of `cursor` for the next page; `null` on the last page.
+    """
 
 
 class Image(TypedDict):
@@ -4495,6 +4784,14 @@ class Movement(TypedDict):
     """
     Human-readable reason.
     """
+    author_id: NotRequired[str]
+    """
+    Id of the person or program that caused it, such as `key:ID`. Reserving, amending, confirming and expiry have no author.
+    """
+    author_name: NotRequired[str]
+    """
+    The author's name at that time.
+    """
     at: str
     """
     Time of the movement, by the database's clock.
@@ -4560,6 +4857,101 @@ class PageVariant(Variant):
     """
     With `details=true` and the scope `stock:read`: the sellable locations that have units.
     """
+
+
+class Person(TypedDict):
+    """
+    A staff account.
+    """
+
+    id: str
+    """
+    Id of the person.
+    """
+    name: str
+    """
+    Name of the person.
+    """
+    email: str
+    """
+    Email address, in lower case.
+    """
+    role: PersonRole
+    has_password: bool
+    """
+    Whether the person can sign in; `false` until they use their invitation or reset link, and after their removal.
+    """
+    created_at: str
+    """
+    Time of the invitation.
+    """
+    created_by: NotRequired[str | None]
+    """
+    Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line.
+    """
+    removed_at: NotRequired[str | None]
+    """
+    Time of removal.
+    """
+
+
+class PersonDetails(TypedDict):
+    """
+    A person and what they have set up.
+    """
+
+    person: Person
+    valid_keys: list[Key]
+    """
+    Valid API keys that the person created, directly or through other keys. At most 1,000 are listed.
+    """
+    creations: list[PersonCreation]
+    """
+    The people, schedules and webhooks that the person set up, either directly or with their API keys, even revoked ones.
+    """
+
+
+class PersonInput(TypedDict):
+    """
+    A person to invite.
+    """
+
+    name: str
+    """
+    Name, without control characters.
+    """
+    email: str
+    """
+    Email address with which the person signs in.
+    """
+    role: PersonRole
+
+
+class PersonPage(TypedDict):
+    """
+    Page of people.
+    """
+
+    items: list[Person]
+    """
+    People, newest first.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    Value of `cursor` for the next page; `null` on the last page.
+    """
+
+
+class PersonPatch(TypedDict):
+    """
+    Changes to a person. Omitted fields keep their values.
+    """
+
+    name: NotRequired[str]
+    """
+    Name, without control characters.
+    """
+    role: NotRequired[PersonRole]
 
 
 class ProductDetails(ProductSummary):
@@ -5034,6 +5426,18 @@ class SearchPage(TypedDict):
     """
 
 
+class Session(TypedDict):
+    """
+    A new session. Its secret is in a cookie.
+    """
+
+    id: str
+    """
+    Send it as `Authorization: Session ID`, together with the cookie. Neither works alone.
+    """
+    person: Person
+
+
 class ShopFileReport(TypedDict):
     """
     Findings about a file.
@@ -5074,6 +5478,56 @@ class ShopFileReport(TypedDict):
     ignored_columns: list[str]
     """
     Headers of the columns that have values and are not imported.
+    """
+
+
+class SkippedChange(TypedDict):
+    """
+    A change that a bulk change or an undo leaves out.
+    """
+
+    product_id: NotRequired[str]
+    """
+    Id of the product.
+    """
+    category: NotRequired[str]
+    """
+    Key of the category.
+    """
+    name: str
+    """
+    Its name; empty for an unknown product.
+    """
+    field: NotRequired[str]
+    """
+    The skipped field. Without one, the whole product or category stays as it is.
+    """
+    sku: NotRequired[str]
+    """
+    SKU of the variant that has the field.
+    """
+    reason: SkippedChangeReason
+    """
+    The reason.
+    """
+    detail: str
+    """
+    The reason as a sentence.
+    """
+
+
+class SkippedChangePage(TypedDict):
+    """
+    Page of skipped changes.
+    """
+
+    items: list[SkippedChange]
+    """
+    The skipped changes, by product id.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    Value of `cursor` for the next page; `null` on the last page.
     """
 
 
@@ -5458,6 +5912,127 @@ class ImportReport(TypedDict):
     """
 
 
+class Action(TypedDict):
+    """
+    One thing that an author has done to the catalog.
+    """
+
+    id: str
+    """
+    Id, a UUIDv7.
+    """
+    kind: ActionKind
+    """
+    Its kind.
+    """
+    author_id: str
+    """
+    Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command` for the command line.
+    """
+    author_name: str
+    """
+    The author's name at that time.
+    """
+    created_at: str
+    """
+    Time at which it began.
+    """
+    change_count: int
+    """
+    Number of its changes, usually one for each product. Counting stops at 10,000.
+    """
+    example: NotRequired[ChangeSubject]
+    """
+    One of its changes.
+    """
+    operation: NotRequired[BulkOperation]
+    """
+    The operation of a bulk change or an undo; missing if only a later release knows it.
+    """
+    progress: NotRequired[ActionProgress]
+    """
+    The progress of a bulk change or an undo.
+    """
+
+
+class ActionInput(TypedDict):
+    """
+    A bulk change or an undo.
+    """
+
+    operation: BulkOperation
+    """
+    The operation.
+    """
+    product_ids: NotRequired[list[str] | None]
+    """
+    Ids of 1 to 25,000 products. An undo can leave them out to revert the whole action.
+    """
+    unchanged_since: NotRequired[str | None]
+    """
+    `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo compares
+    values instead.
+    """
+
+
+class ActionPage(TypedDict):
+    """
+    Page of actions.
+    """
+
+    items: list[Action]
+    """
+    Actions, newest first.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    Value of `cursor` for the next page; `null` on the last page.
+    """
+
+
+class ActionPreview(TypedDict):
+    """
+    The effects that a bulk change or an undo would have now.
+    """
+
+    previewed_at: str
+    """
+    Time of the preview. Send it as `unchanged_since`.
+    """
+    total: int
+    """
+    Number of products.
+    """
+    checked: int
+    """
+    Number of products that the other fields cover. It is below `total` if the preview has run out of time.
+    """
+    changed: int
+    """
+    Number of products that would change.
+    """
+    changed_variants: int
+    """
+    Number of variants that would be changed, added or removed.
+    """
+    skipped: int
+    """
+    Number of products that would be skipped, as a whole or in some fields.
+    """
+    changes: list[CatalogChange]
+    """
+    The first changes, with at most 100 fields in all.
+    """
+    skips: list[SkippedChange]
+    """
+    The first 100 skipped changes.
+    """
+    warnings: list[ActionWarning]
+    """
+    Changes that are valid, but often a mistake. An undo has none, because it only brings back earlier values.
+    """
+
+
 class ChangedJobs(TypedDict):
     """
     Result of one batch.
@@ -5788,6 +6363,11 @@ class Offer(TypedDict):
     The variant's value for each option.
     """
     price: Price
+    lowest_prior_price: NotRequired[Money]
+    """
+    With `details=true`: the lowest price of the 30 days before the sale began. It is missing unless the variant has been public
+    since the start of those days.
+    """
     availability: Availability
     can_order: NotRequired[bool]
     """
@@ -5811,6 +6391,22 @@ class OfferList(TypedDict):
     items: list[Offer]
     """
     Variants in the order of the request, without unknown SKUs.
+    """
+
+
+class PasswordLink(TypedDict):
+    """
+    A link that sets a person's password once.
+    """
+
+    person: Person
+    token: str
+    """
+    Secret for the link `https://HOST/#token=TOKEN`. It cannot be read again.
+    """
+    expires_at: str
+    """
+    Expiry time.
     """
 
 

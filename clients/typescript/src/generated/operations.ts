@@ -55,6 +55,87 @@ export class Operations extends Transport {
   }
 
   /**
+   * List the actions of the last 90 days (`GET /v1/actions`).
+   *
+   * An action is one save, import, bulk change or undo. A save or an import that changes nothing is not listed.
+   */
+  listActions(options?: RequestOptions & Query<"list_actions">): Promise<schema.ActionPage> {
+    return this.send(
+      { method: "GET", path: `/v1/actions`, retry: "safe", returns: "json", options: ["author", "hide_edits", "limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listActions}. */
+  iterateActions(options?: RequestOptions & Query<"list_actions">): AsyncGenerator<schema.Action, void> {
+    return paginate((next) => this.listActions({ ...options, ...next }));
+  }
+
+  /**
+   * Start a bulk change or an undo (`POST /v1/actions`).
+   *
+   * The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished` is
+   * true, and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that have units,
+   * unless you also have the scope `stock:write`.
+   *
+   * Send an `Idempotency-Key`, so that a retry does not raise the prices a second time.
+   */
+  startAction(body: schema.ActionInput, options?: RequestOptions & Idempotent): Promise<schema.Action> {
+    return this.send({ method: "POST", path: `/v1/actions`, retry: "keyed", returns: "json", body }, options);
+  }
+
+  /**
+   * Preview a bulk change or an undo (`POST /v1/actions/preview`).
+   *
+   * Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It takes no locks either, so it
+   * cannot foresee that a cart, an order or a bundle prevents a change.
+   */
+  previewAction(body: schema.ActionInput, options?: RequestOptions): Promise<schema.ActionPreview> {
+    return this.send({ method: "POST", path: `/v1/actions/preview`, retry: "safe", returns: "json", body }, options);
+  }
+
+  /**
+   * Get an action and its progress (`GET /v1/actions/{id}`).
+   */
+  getAction(id: string, options?: RequestOptions): Promise<schema.Action> {
+    return this.send({ method: "GET", path: `/v1/actions/${segment(id)}`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * List an action's changes (`GET /v1/actions/{id}/changes`).
+   *
+   * They are sorted by product id. `limit` counts products, and an import can change a product more than once.
+   */
+  listActionChanges(id: string, options?: RequestOptions & Query<"list_action_changes">): Promise<schema.HistoryPage> {
+    return this.send(
+      { method: "GET", path: `/v1/actions/${segment(id)}/changes`, retry: "safe", returns: "json", options: ["limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listActionChanges}. */
+  iterateActionChanges(id: string, options?: RequestOptions & Query<"list_action_changes">): AsyncGenerator<schema.HistoryEntry, void> {
+    return paginate((next) => this.listActionChanges(id, { ...options, ...next }));
+  }
+
+  /**
+   * List the changes that a bulk change or an undo has skipped (`GET /v1/actions/{id}/skipped`).
+   *
+   * `limit` counts products, each of which can have several skipped fields. The list is final once the action has finished.
+   */
+  listSkippedChanges(id: string, options?: RequestOptions & Query<"list_skipped_changes">): Promise<schema.SkippedChangePage> {
+    return this.send(
+      { method: "GET", path: `/v1/actions/${segment(id)}/skipped`, retry: "safe", returns: "json", options: ["limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listSkippedChanges}. */
+  iterateSkippedChanges(id: string, options?: RequestOptions & Query<"list_skipped_changes">): AsyncGenerator<schema.SkippedChange, void> {
+    return paginate((next) => this.listSkippedChanges(id, { ...options, ...next }));
+  }
+
+  /**
    * Investigate alerts (`POST /v1/alerts`).
    *
    * This is a webhook for Alertmanager. For each firing alert, the server investigates the alert's service in the telemetry that it
@@ -712,6 +793,78 @@ export class Operations extends Transport {
   }
 
   /**
+   * Set a password with a link (`POST /v1/password`).
+   *
+   * This uses up the link and starts a session. A link that is unknown, used or expired gets 404.
+   */
+  setPassword(body: schema.PasswordInput, options?: RequestOptions): Promise<schema.Session> {
+    return this.send({ method: "POST", path: `/v1/password`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * List people (`GET /v1/people`).
+   *
+   * Invited and removed people are included.
+   */
+  listPeople(options?: RequestOptions & Query<"list_people">): Promise<schema.PersonPage> {
+    return this.send({ method: "GET", path: `/v1/people`, retry: "safe", returns: "json", options: ["limit", "cursor"] }, options);
+  }
+
+  /** Iterates over the items of all pages of {@link listPeople}. */
+  iteratePeople(options?: RequestOptions & Query<"list_people">): AsyncGenerator<schema.Person, void> {
+    return paginate((next) => this.listPeople({ ...options, ...next }));
+  }
+
+  /**
+   * Invite a person (`POST /v1/people`).
+   *
+   * The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
+   *
+   * To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
+   * neither can API keys that expire or are limited to certain queues.
+   */
+  invitePerson(body: schema.PersonInput, options?: RequestOptions): Promise<schema.PasswordLink> {
+    return this.send({ method: "POST", path: `/v1/people`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * Get a person and what they have set up (`GET /v1/people/{id}`).
+   */
+  getPerson(id: string, options?: RequestOptions): Promise<schema.PersonDetails> {
+    return this.send({ method: "GET", path: `/v1/people/${segment(id)}`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Remove a person (`DELETE /v1/people/{id}`).
+   *
+   * All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks that
+   * they set up keep working, and the response lists them.
+   */
+  deletePerson(id: string, options?: RequestOptions): Promise<schema.PersonDetails> {
+    return this.send({ method: "DELETE", path: `/v1/people/${segment(id)}`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
+   * Change a person's name or role (`PATCH /v1/people/{id}`).
+   *
+   * A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created for
+   * others.
+   */
+  updatePerson(id: string, body: schema.PersonPatch, options?: RequestOptions): Promise<schema.Person> {
+    return this.send({ method: "PATCH", path: `/v1/people/${segment(id)}`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * Reset a password (`POST /v1/people/{id}/password-link`).
+   *
+   * This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only `stanchion
+   * people reset-password` can reset the last owner's password.
+   */
+  createPasswordLink(id: string, options?: RequestOptions): Promise<schema.PasswordLink> {
+    return this.send({ method: "POST", path: `/v1/people/${segment(id)}/password-link`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
    * List products (`GET /v1/products`).
    *
    * Repeat a filter to accept any of its values. A value that no product has is not an error. It matches nothing, and is named in
@@ -790,6 +943,8 @@ export class Operations extends Transport {
    * seen. The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location also requires
    * the scope `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle of another
    * product.
+   *
+   * For 30 days, you can restore it by undoing the action with `POST /v1/actions`.
    */
   deleteProduct(product: string, options: RequestOptions & Conditional): Promise<void> {
     return this.send(
@@ -814,6 +969,27 @@ export class Operations extends Transport {
       { method: "PATCH", path: `/v1/products/${segment(product)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
       options,
     );
+  }
+
+  /**
+   * List a product's changes, newest first (`GET /v1/products/{product}/history`).
+   *
+   * It requires `catalog:write`, because it includes drafts and private fields. A deleted product keeps its history under its id, and
+   * an unknown id has none.
+   */
+  listProductHistory(product: string, options?: RequestOptions & Query<"list_product_history">): Promise<schema.HistoryPage> {
+    return this.send(
+      { method: "GET", path: `/v1/products/${segment(product)}/history`, retry: "safe", returns: "json", options: ["limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listProductHistory}. */
+  iterateProductHistory(
+    product: string,
+    options?: RequestOptions & Query<"list_product_history">,
+  ): AsyncGenerator<schema.HistoryEntry, void> {
+    return paginate((next) => this.listProductHistory(product, { ...options, ...next }));
   }
 
   /**
@@ -1149,6 +1325,33 @@ export class Operations extends Transport {
   }
 
   /**
+   * Sign in (`POST /v1/session`).
+   *
+   * This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
+   * Wrong passwords are rate limited, and pages of other origins get 403.
+   */
+  createSession(body: schema.SessionInput, options?: RequestOptions): Promise<schema.Session> {
+    return this.send({ method: "POST", path: `/v1/session`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * Sign out (`DELETE /v1/session`).
+   */
+  deleteSession(options?: RequestOptions): Promise<void> {
+    return this.send({ method: "DELETE", path: `/v1/session`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
+   * Extend your session (`POST /v1/session/extend`).
+   *
+   * The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a screen
+   * that refreshes itself does not prove that someone is there.
+   */
+  extendSession(options?: RequestOptions): Promise<void> {
+    return this.send({ method: "POST", path: `/v1/session/extend`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
    * Get the shop's currency (`GET /v1/shop`).
    */
   getShop(options?: RequestOptions): Promise<schema.Shop> {
@@ -1399,9 +1602,8 @@ export class Operations extends Transport {
   /**
    * List the changes of a variant's price (`GET /v1/variants/{id}/prices`).
    *
-   * Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show the
-   * lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
-   * published.
+   * Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. It requires
+   * `catalog:write`, because it includes the prices from before the product was published.
    */
   listPriceChanges(id: string, options?: RequestOptions & Query<"list_price_changes">): Promise<schema.PriceHistory> {
     return this.send(

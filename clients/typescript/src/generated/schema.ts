@@ -104,6 +104,112 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/actions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the actions of the last 90 days
+         * @description An action is one save, import, bulk change or undo. A save or an import that changes nothing is not listed.
+         */
+        get: operations["list_actions"];
+        put?: never;
+        /**
+         * Start a bulk change or an undo
+         * @description The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished` is true,
+         *     and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that have units, unless you
+         *     also have the scope `stock:write`.
+         *
+         *     Send an `Idempotency-Key`, so that a retry does not raise the prices a second time.
+         */
+        post: operations["start_action"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/actions/preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Preview a bulk change or an undo
+         * @description Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It takes no locks either, so it cannot
+         *     foresee that a cart, an order or a bundle prevents a change.
+         */
+        post: operations["preview_action"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/actions/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get an action and its progress */
+        get: operations["get_action"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/actions/{id}/changes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List an action's changes
+         * @description They are sorted by product id. `limit` counts products, and an import can change a product more than once.
+         */
+        get: operations["list_action_changes"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/actions/{id}/skipped": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the changes that a bulk change or an undo has skipped
+         * @description `limit` counts products, each of which can have several skipped fields. The list is final once the action has finished.
+         */
+        get: operations["list_skipped_changes"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/alerts": {
         parameters: {
             query?: never;
@@ -1042,6 +1148,100 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/password": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Set a password with a link
+         * @description This uses up the link and starts a session. A link that is unknown, used or expired gets 404.
+         */
+        post: operations["set_password"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/people": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List people
+         * @description Invited and removed people are included.
+         */
+        get: operations["list_people"];
+        put?: never;
+        /**
+         * Invite a person
+         * @description The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
+         *
+         *     To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
+         *     neither can API keys that expire or are limited to certain queues.
+         */
+        post: operations["invite_person"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/people/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get a person and what they have set up */
+        get: operations["get_person"];
+        put?: never;
+        post?: never;
+        /**
+         * Remove a person
+         * @description All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks that they
+         *     set up keep working, and the response lists them.
+         */
+        delete: operations["delete_person"];
+        options?: never;
+        head?: never;
+        /**
+         * Change a person's name or role
+         * @description A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created for others.
+         */
+        patch: operations["update_person"];
+        trace?: never;
+    };
+    "/v1/people/{id}/password-link": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Reset a password
+         * @description This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
+         *     `stanchion people reset-password` can reset the last owner's password.
+         */
+        post: operations["create_password_link"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/products": {
         parameters: {
             query?: never;
@@ -1105,6 +1305,8 @@ export interface paths {
          * @description Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they have not seen.
          *     The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location also requires the scope
          *     `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle of another product.
+         *
+         *     For 30 days, you can restore it by undoing the action with `POST /v1/actions`.
          */
         delete: operations["delete_product"];
         options?: never;
@@ -1120,6 +1322,27 @@ export interface paths {
          *     requires the scope `stock:write`.
          */
         patch: operations["update_product"];
+        trace?: never;
+    };
+    "/v1/products/{product}/history": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List a product's changes, newest first
+         * @description It requires `catalog:write`, because it includes drafts and private fields. A deleted product keeps its history under its id, and an
+         *     unknown id has none.
+         */
+        get: operations["list_product_history"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
         trace?: never;
     };
     "/v1/products/{product}/images": {
@@ -1486,6 +1709,49 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/session": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Sign in
+         * @description This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
+         *     Wrong passwords are rate limited, and pages of other origins get 403.
+         */
+        post: operations["create_session"];
+        /** Sign out */
+        delete: operations["delete_session"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/session/extend": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Extend your session
+         * @description The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a screen that
+         *     refreshes itself does not prove that someone is there.
+         */
+        post: operations["extend_session"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/shop": {
         parameters: {
             query?: never;
@@ -1795,8 +2061,8 @@ export interface paths {
         };
         /**
          * List the changes of a variant's price
-         * @description Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show the lowest
-         *     price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was published.
+         * @description Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. It requires
+         *     `catalog:write`, because it includes the prices from before the product was published.
          */
         get: operations["list_price_changes"];
         put?: never;
@@ -2030,6 +2296,131 @@ export interface components {
             /** @description Ids of all images, in the order of the form. Each job has the id of its image. */
             image_ids: string[];
         };
+        /** @description One thing that an author has done to the catalog. */
+        Action: {
+            /**
+             * Format: uuid
+             * @description Id, a UUIDv7.
+             */
+            id: string;
+            /** @description Its kind. */
+            kind: components["schemas"]["ActionKind"];
+            /** @description Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command` for the command line. */
+            author_id: string;
+            /** @description The author's name at that time. */
+            author_name: string;
+            /**
+             * Format: date-time
+             * @description Time at which it began.
+             */
+            created_at: string;
+            /**
+             * Format: int64
+             * @description Number of its changes, usually one for each product. Counting stops at 10,000.
+             */
+            change_count: number;
+            /** @description One of its changes. */
+            example?: components["schemas"]["ChangeSubject"];
+            /** @description The operation of a bulk change or an undo; missing if only a later release knows it. */
+            operation?: components["schemas"]["BulkOperation"];
+            /** @description The progress of a bulk change or an undo. */
+            progress?: components["schemas"]["ActionProgress"];
+        };
+        /** @description A bulk change or an undo. */
+        ActionInput: {
+            /** @description The operation. */
+            operation: components["schemas"]["BulkOperation"];
+            /** @description Ids of 1 to 25,000 products. An undo can leave them out to revert the whole action. */
+            product_ids?: string[] | null;
+            /**
+             * Format: date-time
+             * @description `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo compares
+             *     values instead.
+             */
+            unchanged_since?: string | null;
+        };
+        /**
+         * @description The kinds of actions.
+         * @enum {string}
+         */
+        ActionKind: "edit" | "import" | "bulk" | "undo";
+        /** @description Page of actions. */
+        ActionPage: {
+            /** @description Actions, newest first. */
+            items: components["schemas"]["Action"][];
+            /** @description Value of `cursor` for the next page; `null` on the last page. */
+            next_cursor?: string | null;
+        };
+        /** @description The effects that a bulk change or an undo would have now. */
+        ActionPreview: {
+            /**
+             * Format: date-time
+             * @description Time of the preview. Send it as `unchanged_since`.
+             */
+            previewed_at: string;
+            /**
+             * Format: int64
+             * @description Number of products.
+             */
+            total: number;
+            /**
+             * Format: int64
+             * @description Number of products that the other fields cover. It is below `total` if the preview has run out of time.
+             */
+            checked: number;
+            /**
+             * Format: int64
+             * @description Number of products that would change.
+             */
+            changed: number;
+            /** @description Number of variants that would be changed, added or removed. */
+            changed_variants: number;
+            /**
+             * Format: int64
+             * @description Number of products that would be skipped, as a whole or in some fields.
+             */
+            skipped: number;
+            /** @description The first changes, with at most 100 fields in all. */
+            changes: components["schemas"]["CatalogChange"][];
+            /** @description The first 100 skipped changes. */
+            skips: components["schemas"]["SkippedChange"][];
+            /** @description Changes that are valid, but often a mistake. An undo has none, because it only brings back earlier values. */
+            warnings: components["schemas"]["ActionWarning"][];
+        };
+        /** @description The progress of a bulk change or an undo, in products. */
+        ActionProgress: {
+            /**
+             * Format: int64
+             * @description All products.
+             */
+            total: number;
+            /**
+             * Format: int64
+             * @description Those that were changed, were skipped, or needed no change.
+             */
+            done: number;
+            /**
+             * Format: int64
+             * @description Those that were skipped, as a whole or in some fields.
+             */
+            skipped: number;
+            /** @description Whether the action has ended. */
+            finished: boolean;
+        };
+        /** @description All warnings of one kind. */
+        ActionWarning: {
+            /** @description `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. */
+            kind: string;
+            /** @description Explanation, as a sentence. */
+            message: string;
+            /**
+             * Format: int64
+             * @description Number of variants.
+             */
+            count: number;
+            /** @description One of them. */
+            example: string;
+        };
         /** @description A mitigation in effect. */
         ActiveMitigation: components["schemas"]["GuardChange"] & {
             /**
@@ -2187,6 +2578,46 @@ export interface components {
             /** @description Reason. */
             reason: components["schemas"]["ImportReason"];
         };
+        /** @description An operation on each product, or on all its variants. It must have only the fields of its `type`. */
+        BulkOperation: {
+            /** @description The type of the operation. */
+            type: components["schemas"]["BulkOperationType"];
+            /**
+             * Format: int64
+             * @description For `set_price` and `add_to_price`: an amount in minor units. A negative one lowers the price.
+             */
+            amount?: number | null;
+            /**
+             * Format: int64
+             * @description Hundredths of a percent. For `scale_price`, 500 adds 5 % and -500 subtracts it. For `start_sale`, 2000 is 20 % off. Prices are
+             *     rounded half up.
+             */
+            basis_points?: number | null;
+            /**
+             * Format: date-time
+             * @description For `start_sale`: its start; by default at once.
+             */
+            starts_at?: string | null;
+            /**
+             * Format: date-time
+             * @description For `start_sale`: its end; by default none.
+             */
+            ends_at?: string | null;
+            /** @description For `set_status`: the new status. */
+            status?: components["schemas"]["ProductStatus"];
+            /** @description For `add_category` and `set_main_category`: the category's key. */
+            category?: string | null;
+            /**
+             * Format: uuid
+             * @description For `undo`: the action to revert.
+             */
+            action_id?: string | null;
+        };
+        /**
+         * @description The types of bulk operations.
+         * @enum {string}
+         */
+        BulkOperationType: "set_price" | "add_to_price" | "scale_price" | "start_sale" | "end_sale" | "set_status" | "add_category" | "set_main_category" | "delete" | "undo";
         /** @description Speed at which the error budget is used. At a rate of 1 it lasts exactly 30 days. */
         BurnRate: {
             /** @description Service. */
@@ -2214,6 +2645,16 @@ export interface components {
             /** @description Whether both rates exceed the threshold. */
             alerting: boolean;
         };
+        /** @description A change of one product or category. */
+        CatalogChange: components["schemas"]["ChangeSubject"] & {
+            /** @description The changed fields; empty for a new or restored product. */
+            fields: components["schemas"]["FieldDiff"][];
+        };
+        /**
+         * @description The kinds of changes in the history.
+         * @enum {string}
+         */
+        CatalogChangeKind: "created" | "updated" | "deleted" | "restored";
         /** @description A node in the category tree. It is created automatically when a product first uses it. */
         Category: {
             /**
@@ -2336,6 +2777,20 @@ export interface components {
             items: components["schemas"]["Change"][];
             /** @description `after` for the next request. It is never `null`. */
             next_cursor: string;
+        };
+        /** @description The product or category that a change concerns. */
+        ChangeSubject: {
+            /** @description The kind of the change. */
+            kind: components["schemas"]["CatalogChangeKind"];
+            /**
+             * Format: uuid
+             * @description Id of the product.
+             */
+            product_id?: string;
+            /** @description Key of the category. */
+            category?: string;
+            /** @description Its name at that time. */
+            name: string;
         };
         /** @description Result of one batch. */
         ChangedJobs: {
@@ -2684,10 +3139,10 @@ export interface components {
         CurrentKey: {
             /**
              * Format: uuid
-             * @description Id of the API key; `null` for a token.
+             * @description Id of the API key; `null` for a person or a token.
              */
             id?: string | null;
-            /** @description Name of the API key, or subject of the token. */
+            /** @description Name of the API key or the person, or subject of the token. */
             name: string;
             /**
              * @description Scopes, including implied ones: `catalog:write` implies `catalog:read`.
@@ -3015,6 +3470,25 @@ export interface components {
             /** @description Value after the import; `null` if there is none. */
             new: unknown;
         };
+        /** @description A field with its values before and after a change. */
+        FieldDiff: {
+            /**
+             * @description Name of the field, `attributes.NAME`, `private_attributes.NAME`, `images`, or `variant` for an added or removed variant.
+             * @example regular_price
+             */
+            field: string;
+            /**
+             * Format: uuid
+             * @description Id of the variant that has the field.
+             */
+            variant_id?: string;
+            /** @description That variant's SKU. */
+            sku?: string;
+            /** @description The old value; `null` if there was none. */
+            before: unknown;
+            /** @description The new value; `null` if there is none. */
+            after: unknown;
+        };
         /** @description An invalid field. */
         FieldError: {
             /**
@@ -3185,6 +3659,32 @@ export interface components {
             allocations: components["schemas"]["Allocation"][];
             /** @description The contents of a bundle when the line was added or last increased, sorted by SKU. */
             components?: components["schemas"]["HeldLine"][];
+        };
+        /** @description A recorded change with its author. */
+        HistoryEntry: components["schemas"]["CatalogChange"] & {
+            /**
+             * Format: uuid
+             * @description Id of its action.
+             */
+            action_id: string;
+            /** @description The kind of its action. */
+            action_kind: components["schemas"]["ActionKind"];
+            /** @description Id of the author. */
+            author_id: string;
+            /** @description The author's name at that time. */
+            author_name: string;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            changed_at: string;
+        };
+        /** @description Page of recorded changes. */
+        HistoryPage: {
+            /** @description The changes. */
+            items: components["schemas"]["HistoryEntry"][];
+            /** @description Value of `cursor` for the next page; `null` on the last page. */
+            next_cursor?: string | null;
         };
         /** @description An image of a product. The image files are in the object store. */
         Image: {
@@ -3766,7 +4266,7 @@ export interface components {
              */
             revoked_at?: string | null;
             /**
-             * @description Creator: `key:` and the id of another key, or `token:` and the subject of a token. `null` for the command line.
+             * @description Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token. `null` for the command line.
              * @example key:01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57
              */
             created_by?: string | null;
@@ -4189,6 +4689,10 @@ export interface components {
             reservation_id?: string | null;
             /** @description Human-readable reason. */
             reason?: string | null;
+            /** @description Id of the person or program that caused it, such as `key:ID`. Reserving, amending, confirming and expiry have no author. */
+            author_id?: string;
+            /** @description The author's name at that time. */
+            author_name?: string;
             /**
              * Format: date-time
              * @description Time of the movement, by the database's clock.
@@ -4231,6 +4735,11 @@ export interface components {
                 [key: string]: string;
             };
             price: components["schemas"]["Price"];
+            /**
+             * @description With `details=true`: the lowest price of the 30 days before the sale began. It is missing unless the variant has been public
+             *     since the start of those days.
+             */
+            lowest_prior_price?: components["schemas"]["Money"];
             availability: components["schemas"]["Availability"];
             /** @description With `quantity`: whether a new cart could reserve that many now, including backorders. */
             can_order?: boolean;
@@ -4306,6 +4815,102 @@ export interface components {
             /** @description With `details=true` and the scope `stock:read`: the sellable locations that have units. */
             locations?: components["schemas"]["VariantStock"][];
         };
+        /** @description A password, and the link that allows setting it. */
+        PasswordInput: {
+            /** @description The link's token. */
+            token: string;
+            /** @description The new password. */
+            new_password: string;
+        };
+        /** @description A link that sets a person's password once. */
+        PasswordLink: {
+            person: components["schemas"]["Person"];
+            /** @description Secret for the link `https://HOST/#token=TOKEN`. It cannot be read again. */
+            token: string;
+            /**
+             * Format: date-time
+             * @description Expiry time.
+             */
+            expires_at: string;
+        };
+        /** @description A staff account. */
+        Person: {
+            /**
+             * Format: uuid
+             * @description Id of the person.
+             */
+            id: string;
+            /** @description Name of the person. */
+            name: string;
+            /** @description Email address, in lower case. */
+            email: string;
+            role: components["schemas"]["PersonRole"];
+            /** @description Whether the person can sign in; `false` until they use their invitation or reset link, and after their removal. */
+            has_password: boolean;
+            /**
+             * Format: date-time
+             * @description Time of the invitation.
+             */
+            created_at: string;
+            /** @description Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line. */
+            created_by?: string | null;
+            /**
+             * Format: date-time
+             * @description Time of removal.
+             */
+            removed_at?: string | null;
+        };
+        /** @description Something that a person has set up. */
+        PersonCreation: {
+            /** @description `person`, `schedule` or `webhook`. */
+            kind: string;
+            /** @description The person's email address, or the name of the schedule or the webhook. */
+            name: string;
+        };
+        /** @description A person and what they have set up. */
+        PersonDetails: {
+            person: components["schemas"]["Person"];
+            /** @description Valid API keys that the person created, directly or through other keys. At most 1,000 are listed. */
+            valid_keys: components["schemas"]["Key"][];
+            /** @description The people, schedules and webhooks that the person set up, either directly or with their API keys, even revoked ones. */
+            creations: components["schemas"]["PersonCreation"][];
+        };
+        /** @description A person to invite. */
+        PersonInput: {
+            /**
+             * @description Name, without control characters.
+             * @example Ada Moreno
+             */
+            name: string;
+            /**
+             * @description Email address with which the person signs in.
+             * @example ada@shop.example
+             */
+            email: string;
+            role: components["schemas"]["PersonRole"];
+        };
+        /** @description Page of people. */
+        PersonPage: {
+            /** @description People, newest first. */
+            items: components["schemas"]["Person"][];
+            /**
+             * Format: uuid
+             * @description Value of `cursor` for the next page; `null` on the last page.
+             */
+            next_cursor?: string | null;
+        };
+        /** @description Changes to a person. Omitted fields keep their values. */
+        PersonPatch: {
+            /** @description Name, without control characters. */
+            name?: string;
+            role?: components["schemas"]["PersonRole"];
+        };
+        /**
+         * @description A person's role. An `owner` has all scopes, an `editor` has `catalog:write` and `stock:read`, and `warehouse` has `catalog:read` and
+         *     `stock:write`.
+         * @enum {string}
+         */
+        PersonRole: "owner" | "editor" | "warehouse";
         /** @description Limits and retries of a job. */
         Policy: {
             /**
@@ -5260,6 +5865,21 @@ export interface components {
             /** @description Its ancestors from the top level down, for breadcrumbs. */
             ancestors: components["schemas"]["CategoryLink"][];
         };
+        /** @description A new session. Its secret is in a cookie. */
+        Session: {
+            /** @description Send it as `Authorization: Session ID`, together with the cookie. Neither works alone. */
+            id: string;
+            person: components["schemas"]["Person"];
+        };
+        /** @description A person's credentials. */
+        SessionInput: {
+            /** @description Email address, in upper or lower case. */
+            email: string;
+            /** @description Current password. */
+            password: string;
+            /** @description Changes the password, and ends the person's other sessions. */
+            new_password?: string;
+        };
         /** @description The shop. */
         Shop: {
             /**
@@ -5351,6 +5971,38 @@ export interface components {
              */
             decimals?: number | null;
         };
+        /** @description A change that a bulk change or an undo leaves out. */
+        SkippedChange: {
+            /**
+             * Format: uuid
+             * @description Id of the product.
+             */
+            product_id?: string;
+            /** @description Key of the category. */
+            category?: string;
+            /** @description Its name; empty for an unknown product. */
+            name: string;
+            /** @description The skipped field. Without one, the whole product or category stays as it is. */
+            field?: string;
+            /** @description SKU of the variant that has the field. */
+            sku?: string;
+            /** @description The reason. */
+            reason: components["schemas"]["SkippedChangeReason"];
+            /** @description The reason as a sentence. */
+            detail: string;
+        };
+        /** @description Page of skipped changes. */
+        SkippedChangePage: {
+            /** @description The skipped changes, by product id. */
+            items: components["schemas"]["SkippedChange"][];
+            /** @description Value of `cursor` for the next page; `null` on the last page. */
+            next_cursor?: string | null;
+        };
+        /**
+         * @description The reasons for leaving out a change.
+         * @enum {string}
+         */
+        SkippedChangeReason: "changed" | "missing" | "has_stock" | "sku_taken" | "expired" | "irreversible" | "failed" | "refused";
         /** @description Job that was not changed. */
         SkippedJob: {
             /** Format: uuid */
@@ -6399,6 +7051,13 @@ export interface components {
     pathItems: never;
 }
 export type AcceptedImage = components['schemas']['AcceptedImage'];
+export type Action = components['schemas']['Action'];
+export type ActionInput = components['schemas']['ActionInput'];
+export type ActionKind = components['schemas']['ActionKind'];
+export type ActionPage = components['schemas']['ActionPage'];
+export type ActionPreview = components['schemas']['ActionPreview'];
+export type ActionProgress = components['schemas']['ActionProgress'];
+export type ActionWarning = components['schemas']['ActionWarning'];
 export type ActiveMitigation = components['schemas']['ActiveMitigation'];
 export type Activity = components['schemas']['Activity'];
 export type AdjustmentInput = components['schemas']['AdjustmentInput'];
@@ -6411,7 +7070,11 @@ export type Allocation = components['schemas']['Allocation'];
 export type Attributes = components['schemas']['Attributes'];
 export type Availability = components['schemas']['Availability'];
 export type BadLine = components['schemas']['BadLine'];
+export type BulkOperation = components['schemas']['BulkOperation'];
+export type BulkOperationType = components['schemas']['BulkOperationType'];
 export type BurnRate = components['schemas']['BurnRate'];
+export type CatalogChange = components['schemas']['CatalogChange'];
+export type CatalogChangeKind = components['schemas']['CatalogChangeKind'];
 export type Category = components['schemas']['Category'];
 export type CategoryInput = components['schemas']['CategoryInput'];
 export type CategoryLink = components['schemas']['CategoryLink'];
@@ -6420,6 +7083,7 @@ export type CauseKind = components['schemas']['CauseKind'];
 export type Change = components['schemas']['Change'];
 export type ChangeKind = components['schemas']['ChangeKind'];
 export type ChangePage = components['schemas']['ChangePage'];
+export type ChangeSubject = components['schemas']['ChangeSubject'];
 export type ChangedJobs = components['schemas']['ChangedJobs'];
 export type Check = components['schemas']['Check'];
 export type CheckInput = components['schemas']['CheckInput'];
@@ -6472,6 +7136,7 @@ export type FailureGroup = components['schemas']['FailureGroup'];
 export type FailureReason = components['schemas']['FailureReason'];
 export type Fallback = components['schemas']['Fallback'];
 export type FieldChange = components['schemas']['FieldChange'];
+export type FieldDiff = components['schemas']['FieldDiff'];
 export type FieldError = components['schemas']['FieldError'];
 export type FieldProblem = components['schemas']['FieldProblem'];
 export type FormerSku = components['schemas']['FormerSku'];
@@ -6483,6 +7148,8 @@ export type GuardResult = components['schemas']['GuardResult'];
 export type HeartbeatInput = components['schemas']['HeartbeatInput'];
 export type HeartbeatResult = components['schemas']['HeartbeatResult'];
 export type HeldLine = components['schemas']['HeldLine'];
+export type HistoryEntry = components['schemas']['HistoryEntry'];
+export type HistoryPage = components['schemas']['HistoryPage'];
 export type Image = components['schemas']['Image'];
 export type ImageFile = components['schemas']['ImageFile'];
 export type ImageForm = components['schemas']['ImageForm'];
@@ -6551,6 +7218,15 @@ export type OverrideInput = components['schemas']['OverrideInput'];
 export type OverrideList = components['schemas']['OverrideList'];
 export type Overview = components['schemas']['Overview'];
 export type PageVariant = components['schemas']['PageVariant'];
+export type PasswordInput = components['schemas']['PasswordInput'];
+export type PasswordLink = components['schemas']['PasswordLink'];
+export type Person = components['schemas']['Person'];
+export type PersonCreation = components['schemas']['PersonCreation'];
+export type PersonDetails = components['schemas']['PersonDetails'];
+export type PersonInput = components['schemas']['PersonInput'];
+export type PersonPage = components['schemas']['PersonPage'];
+export type PersonPatch = components['schemas']['PersonPatch'];
+export type PersonRole = components['schemas']['PersonRole'];
 export type Policy = components['schemas']['Policy'];
 export type PolicyInput = components['schemas']['PolicyInput'];
 export type PresentStock = components['schemas']['PresentStock'];
@@ -6606,12 +7282,17 @@ export type SearchMiss = components['schemas']['SearchMiss'];
 export type SearchMissList = components['schemas']['SearchMissList'];
 export type SearchPage = components['schemas']['SearchPage'];
 export type SearchedCategory = components['schemas']['SearchedCategory'];
+export type Session = components['schemas']['Session'];
+export type SessionInput = components['schemas']['SessionInput'];
 export type Shop = components['schemas']['Shop'];
 export type ShopFileColumn = components['schemas']['ShopFileColumn'];
 export type ShopFileFormat = components['schemas']['ShopFileFormat'];
 export type ShopFileReport = components['schemas']['ShopFileReport'];
 export type ShopFileWarning = components['schemas']['ShopFileWarning'];
 export type ShopInput = components['schemas']['ShopInput'];
+export type SkippedChange = components['schemas']['SkippedChange'];
+export type SkippedChangePage = components['schemas']['SkippedChangePage'];
+export type SkippedChangeReason = components['schemas']['SkippedChangeReason'];
 export type SkippedJob = components['schemas']['SkippedJob'];
 export type SkippedReason = components['schemas']['SkippedReason'];
 export type Source = components['schemas']['Source'];
@@ -7033,6 +7714,698 @@ export interface operations {
             };
         };
     };
+    list_actions: {
+        parameters: {
+            query?: {
+                /** @description Only the actions with this `author_id` */
+                author?: string;
+                /** @description Whether to leave out single edits, of which an ERP can make thousands */
+                hide_edits?: boolean;
+                /** @description Maximum number of actions; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ActionPage"];
+                };
+            };
+            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    start_action: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                "Idempotency-Key"?: string | null;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ActionInput"];
+            };
+        };
+        responses: {
+            /** @description The new action */
+            202: {
+                headers: {
+                    /** @description URL of the new resource */
+                    Location?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Action"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Action still running (`action-running`); Request already in progress (`idempotency-in-progress`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    preview_action: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ActionInput"];
+            };
+        };
+        responses: {
+            /** @description The preview */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ActionPreview"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Action still running (`action-running`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_action: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Id of the action */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The action */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Action"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_action_changes: {
+        parameters: {
+            query?: {
+                /** @description Size of the page; default 50. A page of large changes ends earlier */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path: {
+                /** @description Id of the action */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HistoryPage"];
+                };
+            };
+            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_skipped_changes: {
+        parameters: {
+            query?: {
+                /** @description Size of the page; default 50. A page of large changes ends earlier */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path: {
+                /** @description Id of the action */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SkippedChangePage"];
+                };
+            };
+            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     investigate_alerts: {
         parameters: {
             query?: never;
@@ -7166,7 +8539,7 @@ export interface operations {
                  *     scope `stock:read`
                  */
                 quantity?: number[];
-                /** @description Whether to include each item's `image`, for a cart page */
+                /** @description Whether to include each item's `image` and `lowest_prior_price` */
                 details?: boolean;
             };
             header?: never;
@@ -13652,6 +15025,833 @@ export interface operations {
             };
         };
     };
+    set_password: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PasswordInput"];
+            };
+        };
+        responses: {
+            /** @description The session */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Session"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_people: {
+        parameters: {
+            query?: {
+                /** @description Maximum number of people; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PersonPage"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    invite_person: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PersonInput"];
+            };
+        };
+        responses: {
+            /** @description The invitation */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PasswordLink"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_person: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Id of the person */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The person */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PersonDetails"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    delete_person: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Id of the person */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The removed person */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PersonDetails"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The shop needs an owner (`last-owner`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    update_person: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Id of the person */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["PersonPatch"];
+                "application/merge-patch+json": components["schemas"]["PersonPatch"];
+            };
+        };
+        responses: {
+            /** @description The person */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Person"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The shop needs an owner (`last-owner`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    create_password_link: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Id of the person */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The link */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PasswordLink"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The shop needs an owner (`last-owner`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     list_products: {
         parameters: {
             query?: {
@@ -14475,6 +16675,115 @@ export interface operations {
             };
             /** @description If-Match header required (`precondition-required`) */
             428: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_product_history: {
+        parameters: {
+            query?: {
+                /** @description Size of the page; default 50. A page of large changes ends earlier */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path: {
+                /** @description Id of the product, or a slug that it has or had */
+                product: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HistoryPage"];
+                };
+            };
+            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -17156,6 +19465,327 @@ export interface operations {
             };
             /** @description Validation failed (`validation`) */
             422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    create_session: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SessionInput"];
+            };
+        };
+        responses: {
+            /** @description The session */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Session"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    delete_session: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Signed out */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    extend_session: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Extended */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
                 headers: {
                     [name: string]: unknown;
                 };
