@@ -531,6 +531,8 @@ async fn every_route_that_changes_the_catalog_is_recorded(shop: Shop) {
         let mut request = shop.request(method.parse().expect("a method"), &path);
         if path.ends_with("/images") {
             request = request.header("content-type", "image/jpeg").body(PHOTO);
+        } else if path.ends_with("/import") {
+            request = request.body(body.to_string());
         } else if !body.is_null() {
             request = request.json(&body);
         }
