@@ -23,6 +23,7 @@ on_both_databases! {
     a_preview_warns_of_a_price_jump_but_not_of_its_undo
     the_history_of_a_later_release_is_tolerated
     every_route_that_changes_the_catalog_is_recorded
+    an_undo_respects_names_that_have_a_new_meaning
     invalid_actions_are_rejected
     a_sale_shows_the_lowest_prior_price_if_it_is_known
 }
@@ -558,6 +559,34 @@ async fn every_route_that_changes_the_catalog_is_recorded(shop: Shop) {
         }
     }
     assert!(covered.is_empty(), "{covered:?}");
+}
+
+async fn an_undo_respects_names_that_have_a_new_meaning(shop: Shop) {
+    shop.create("a", json!({})).await;
+    shop.create("kit", json!({"components": [{"sku": "a", "quantity": 2}]}))
+        .await;
+    let renamed = json!({"id": shop.variants("/id").await[0], "sku": "b", "regular_price": 1});
+    shop.patch(
+        "/v1/products/a",
+        json!({"slug": "b", "variants": [renamed]}),
+    )
+    .await;
+    let mistake = shop.last_action().await;
+    shop.create("a", json!({})).await;
+    let undo = shop.undo(&mistake).await;
+    assert_eq!(each(&undo["skips"], "/field"), json!(["slug", "sku", null]));
+    assert_eq!(
+        shop.variants("/regular_price").await,
+        json!([4999, 4999, 4999])
+    );
+    let kit = shop.get("/v1/products/kit").await;
+    assert_eq!(kit["variants"][0]["components"][0]["sku"], "b");
+
+    let sized = |sku: &str| json!({"variants": [{"sku": sku, "regular_price": 1, "options": {"Size": sku}}]});
+    shop.patch("/v1/products/a", sized("a")).await;
+    let first_size = shop.last_action().await;
+    shop.patch("/v1/products/a", sized("c")).await;
+    assert_eq!(shop.undo(&first_size).await["change_count"], 0);
 }
 
 async fn invalid_actions_are_rejected(shop: Shop) {

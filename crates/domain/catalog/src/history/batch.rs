@@ -7,14 +7,14 @@ use stanchion_kernel::{Timestamp, Uuid};
 use super::diff::{VARIANT, fingerprint};
 use super::operation::{Edit, Operation};
 use super::reads::Recorded;
-use super::{ChangeKind, Planned, SkipReason, Step, Task, undo};
+use super::{ChangeKind, FieldDiff, Planned, SkipReason, Step, Task, undo};
 use crate::owners::{self, Owners};
 use crate::retention::RESTORABLE;
 use crate::row::read_revision;
 use crate::sql::Sql;
 use crate::{
     Catalog, CatalogError, Category, Image, ImageState, Product, ProductFields, ProductInput,
-    Revision, Write, prepare,
+    Revision, VariantFields, Write, prepare,
 };
 
 /// Size after which a batch ends, which is about 700 variants. On SQLite, checkout waits while they are written.
@@ -123,19 +123,41 @@ impl Catalog {
     }
 }
 
-/// Lists the slugs and the SKUs that these changes have given up.
+/// Lists the slugs and the SKUs that an undo of these changes would use again.
 fn former_names(changes: &[Recorded]) -> (Vec<&str>, Vec<&str>) {
     let mut slugs = Vec::new();
     let mut skus = Vec::new();
     for diff in changes.iter().flat_map(|change| &change.diff.fields) {
-        match diff.field.as_str() {
-            "slug" => slugs.extend(diff.before.as_str()),
-            "sku" => skus.extend(diff.before.as_str()),
-            VARIANT => skus.extend(diff.before["sku"].as_str()),
-            _ => {}
-        }
+        slugs.extend(former_slug(diff));
+        skus.extend(former_sku(diff));
+        skus.extend(former_components(diff));
     }
     (slugs, skus)
+}
+
+fn former_slug(diff: &FieldDiff) -> Option<&str> {
+    diff.before.as_str().filter(|_| diff.field == "slug")
+}
+
+fn former_sku(diff: &FieldDiff) -> Option<&str> {
+    match diff.field.as_str() {
+        "sku" => diff.before.as_str(),
+        VARIANT => diff.before["sku"].as_str(),
+        _ => None,
+    }
+}
+
+fn former_components(diff: &FieldDiff) -> Vec<&str> {
+    let components = match diff.field.as_str() {
+        "components" => diff.before.as_array(),
+        VARIANT => diff.before["components"].as_array(),
+        _ => None,
+    };
+    components
+        .into_iter()
+        .flatten()
+        .filter_map(|component| component["sku"].as_str())
+        .collect()
 }
 
 impl Batch {
@@ -178,7 +200,12 @@ impl Batch {
         stocked: &HashSet<String>,
         planned: &mut Planned,
     ) -> Result<(), CatalogError> {
-        if matches!(self.operation, Operation::Undo(_)) {
+        if let Operation::Undo(action) = self.operation {
+            if let Some(sku) = self.replaced_component(&item, action) {
+                let detail = format!("Its component {sku} is now a different product.");
+                planned.refuse(SkipReason::SkuTaken, &detail);
+                return Ok(());
+            }
             return self.plan_undo(item, stocked, planned);
         }
         match (&self.operation, item.product) {
@@ -240,6 +267,9 @@ impl Batch {
             }
             if change.subject.category.is_none() {
                 undo::skip_irreversible(&mut change.diff, planned);
+                if change.subject.kind == ChangeKind::Updated {
+                    self.skip_taken_names(&mut change.diff.fields, planned);
+                }
             }
         }
         let Some(oldest) = item.changes.last() else {
@@ -272,7 +302,9 @@ impl Batch {
                 for change in &item.changes {
                     undo::revert_product(&mut input, &change.diff, stocked, planned)?;
                 }
-                if kind == ChangeKind::Updated {
+                if mixes_options(&product, &input, planned) {
+                    planned.skip(SkipReason::Changed);
+                } else if kind == ChangeKind::Updated {
                     let write = self.prepare_undo(&product, input)?;
                     planned.step = write.map(|write| self.step(product, write));
                 } else if is_as_created(&input, oldest) {
@@ -283,6 +315,31 @@ impl Batch {
             }
         }
         Ok(())
+    }
+
+    /// Finds a former component whose SKU belongs to a product that is newer than the action. Both ids start with their time.
+    fn replaced_component<'a>(&self, item: &'a Item, action: Uuid) -> Option<&'a str> {
+        item.changes
+            .iter()
+            .flat_map(|change| &change.diff.fields)
+            .flat_map(former_components)
+            .find(|sku| self.owners.skus.get(*sku).is_some_and(|id| *id > action))
+    }
+
+    /// Leaves out a slug or a SKU that another product has taken, so that it does not block the undo of a price.
+    fn skip_taken_names(&self, fields: &mut Vec<FieldDiff>, planned: &mut Planned) {
+        let own_id = planned.product_id;
+        fields.retain(|diff| {
+            let slug_owner = former_slug(diff).and_then(|slug| self.owners.slugs.get(slug));
+            let sku_owner = former_sku(diff).and_then(|sku| self.owners.skus.get(sku));
+            let reason = match (slug_owner, sku_owner) {
+                (Some(id), _) if *id != own_id => SkipReason::SlugTaken,
+                (_, Some(id)) if *id != own_id => SkipReason::SkuTaken,
+                _ => return true,
+            };
+            planned.skip_field(reason, diff);
+            false
+        });
     }
 
     fn plan_restore(
@@ -303,19 +360,12 @@ impl Batch {
         Ok(Some(self.step(remains, write)))
     }
 
-    /// Prepares a write in which returning variants keep their ids. It checks the slug and the SKUs, so that a preview can name a conflict.
+    /// Prepares a write in which returning variants keep their ids. It checks the SKUs, so that a preview can name a conflict.
     fn prepare_undo(
         &self,
         product: &Product,
         mut input: ProductInput,
     ) -> Result<Option<Write>, CatalogError> {
-        let slug = &input.fields.slug;
-        if let Some(owner) = self.owners.slugs.get(slug).filter(|id| **id != product.id) {
-            return Err(CatalogError::SlugTaken {
-                slug: slug.clone(),
-                id: Some(*owner),
-            });
-        }
         let mut ids = HashMap::new();
         for variant in &mut input.variants {
             let sku = variant.fields.sku.clone();
@@ -344,6 +394,20 @@ impl Batch {
             current: Box::new(current),
         }
     }
+}
+
+/// Whether a partial undo would give the variants different options, such as `Size` for the old ones and `Length` for a newer one.
+fn mixes_options(product: &Product, input: &ProductInput, planned: &Planned) -> bool {
+    !planned.skips.is_empty()
+        && share_options(product.variants.iter().map(|variant| &variant.fields))
+        && !share_options(input.variants.iter().map(|variant| &variant.fields))
+}
+
+fn share_options<'a>(mut variants: impl Iterator<Item = &'a VariantFields>) -> bool {
+    let Some(first) = variants.next() else {
+        return true;
+    };
+    variants.all(|other| other.options.keys().eq(first.options.keys()))
 }
 
 fn is_as_created(input: &ProductInput, creation: &Recorded) -> bool {

@@ -87,6 +87,8 @@ pub enum SkipReason {
     HasStock,
     /// Another variant has its SKU.
     SkuTaken,
+    /// Another product has its slug.
+    SlugTaken,
     /// It was deleted too long ago.
     Expired,
     /// This kind of change cannot be undone.
@@ -104,7 +106,8 @@ impl SkipReason {
             Self::Changed => "It was changed in the meantime, and that change is kept.",
             Self::Missing => "It no longer exists.",
             Self::HasStock => "It still has stock, which would be written off.",
-            Self::SkuTaken => "Its SKU is in use.",
+            Self::SkuTaken => "Another product now has its former SKU.",
+            Self::SlugTaken => "Another product now has its former web address.",
             Self::Expired => "It was deleted more than 30 days ago.",
             Self::Irreversible => "This change cannot be undone.",
             Self::Failed => {
@@ -170,9 +173,7 @@ impl Planned {
                 let detail = format!("Another variant now has the SKU {sku}.");
                 return self.refuse(SkipReason::SkuTaken, &detail);
             }
-            CatalogError::SlugTaken { slug, .. } => {
-                format!("Another product now has the web address {slug}.")
-            }
+            CatalogError::SlugTaken { .. } => return self.skip(SkipReason::SlugTaken),
             CatalogError::Unreadable(_) => "Its stored data is damaged.".to_owned(),
             CatalogError::Invalid(errors) if !errors.is_empty() => describe_invalid(&errors[0]),
             _ => format!("It cannot be changed, because {error}."),
@@ -180,12 +181,16 @@ impl Planned {
         self.refuse(SkipReason::Refused, &detail);
     }
 
-    /// Whether nothing was written, for a reason that can be gone once the task's other products are done.
+    /// Whether a skip's reason can be gone once the task's other products are done. Only an undo, which is safe to repeat, can have
+    /// written other fields.
     pub(super) fn is_refused(&self) -> bool {
         self.skips.iter().any(|skip| {
             matches!(
                 skip.reason,
-                SkipReason::Refused | SkipReason::SkuTaken | SkipReason::Failed
+                SkipReason::Refused
+                    | SkipReason::SkuTaken
+                    | SkipReason::SlugTaken
+                    | SkipReason::Failed
             )
         })
     }
