@@ -43,7 +43,7 @@ use self::missing::Listed;
 pub use self::missing::{Missing, MissingItem};
 pub use self::preview::{FieldChange, Preview, ProductChange};
 use self::seen::{MAX_SKUS, SeenSkus};
-pub use self::surprises::surprising_prices;
+pub use self::surprises::{kept_sales, surprising_prices};
 pub use self::target::{BACKORDER_LIMIT, ImportTarget, StatedQuantity, StatedStock};
 use self::writer::Writer;
 use crate::shop_file::{Reader, Report, Sheet, ShopFileError, Warning};

@@ -10,7 +10,7 @@ pub use export::{ExportOptions, export, export_pages};
 pub use import::{
     BACKORDER_LIMIT, BadLine, EarlierLine, FieldChange, ImportError, ImportEvent, ImportFailure,
     ImportOptions, ImportReport, ImportSummary, ImportTarget, ImportedStock, Importer, Line, Lines,
-    Missing, MissingItem, Preview, ProductChange, Reason, StatedQuantity, StatedStock, parse_line,
-    surprising_prices,
+    Missing, MissingItem, Preview, ProductChange, Reason, StatedQuantity, StatedStock, kept_sales,
+    parse_line, surprising_prices,
 };
 pub use plan::{Gallery, ImageColumns, ImageLink, Plan, Row};

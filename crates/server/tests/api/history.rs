@@ -466,10 +466,14 @@ async fn a_preview_warns_of_a_price_jump_but_not_of_its_undo(shop: Shop) {
         let preview = shop.preview(&set_price(amount)).await;
         assert_eq!(each(&preview["warnings"], "/kind"), expected, "{amount}");
     }
-    let mistake = shop.run(set_price(1)).await;
+    let mistake = shop.run(set_price(100)).await;
     let preview = shop.preview(&undoing(&mistake)).await;
     assert_eq!(preview["changed"], 1);
     assert_eq!(preview["warnings"], json!([]));
+    shop.patch("/v1/products/a", json!({"sale": {"price": 80}}))
+        .await;
+    let preview = shop.preview(&undoing(&mistake)).await;
+    assert_eq!(each(&preview["warnings"], "/kind"), json!(["kept_sale"]));
 }
 
 async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {
@@ -608,6 +612,10 @@ async fn invalid_actions_are_rejected(shop: Shop) {
         (
             json!({"type": "undo", "action_id": id}),
             "/operation/action_id",
+        ),
+        (
+            json!({"type": "start_sale", "basis_points": 1, "ends_at": "2020-01-01T00:00:00Z"}),
+            "/operation/ends_at",
         ),
         (json!({"type": "delete"}), "/product_ids"),
     ] {

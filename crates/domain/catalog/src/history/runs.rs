@@ -121,6 +121,10 @@ impl Catalog {
             Operation::Undo(action) => Some(action),
             Operation::Edit(_) | Operation::Delete => None,
         };
+        let now = self.store.clock().now();
+        if input.operation.ends_at.is_some_and(|end| end <= now) {
+            return Err(FieldError::new("/operation/ends_at", "must be in the future").into());
+        }
         if let Some(action) = undone {
             self.check_undoable(action).await?;
         }

@@ -52,6 +52,28 @@ pub fn surprising_prices(current: &Product, write: &Write, now: Timestamp) -> Ve
     warnings
 }
 
+/// Returns the warnings about an undo's write. If a price was 10 instead of 660 when a sale took 20 % off, shoppers would still pay 8.
+pub fn kept_sales(write: &Write, now: Timestamp) -> Vec<Warning> {
+    let message =
+        "A sale would continue at less than half of the restored price. End it or change it too.";
+    let mut warnings = Vec::new();
+    for new in &write.variants {
+        if let Some(old) = &new.before
+            && let Some(sale) = new.fields.sale
+            && old.sale == Some(sale)
+            && !has_ended(&sale, now)
+            && (sale.price..new.fields.regular_price).contains(&old.regular_price)
+            && sale.price.saturating_mul(BULK_PRICE_FACTOR) < new.fields.regular_price
+        {
+            warnings.push(Warning {
+                message: message.to_owned(),
+                ..Warning::new("kept_sale", 0, &new.fields.sku)
+            });
+        }
+    }
+    warnings
+}
+
 /// Compares a write with the stored product. Returns each finding with its line, its kind and an example.
 pub(super) fn find(
     current: Option<&Product>,

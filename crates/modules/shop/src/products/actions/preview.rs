@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::Serialize;
 use stanchion_catalog::history::{CatalogChange, Planned, Selection, SkippedChange, Step};
 use stanchion_importer::shop_file::Warning;
-use stanchion_importer::surprising_prices;
+use stanchion_importer::{kept_sales, surprising_prices};
 use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
@@ -34,14 +34,15 @@ pub(crate) struct ActionPreview {
     changes: Vec<CatalogChange>,
     /// The first 100 skipped changes.
     skips: Vec<SkippedChange>,
-    /// Changes that are valid, but often a mistake. An undo has none, because it only brings back earlier values.
+    /// Changes that are valid, but often a mistake.
     warnings: Vec<ActionWarning>,
 }
 
 /// All warnings of one kind.
 #[derive(Serialize, ToSchema)]
 struct ActionWarning {
-    /// `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half.
+    /// `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. An undo warns only
+    /// of a `kept_sale`, whose price is less than half of the restored one.
     kind: String,
     /// Explanation, as a sentence.
     message: String,
@@ -73,10 +74,13 @@ impl Products {
             }
             for planned in self.plan_batch(&selection.task, &ids).await? {
                 last = Some(planned.product_id);
-                if !selection.task.is_undo()
-                    && let Some(Step::Write { current, write }) = &planned.step
-                {
-                    for warning in surprising_prices(current, write, preview.previewed_at) {
+                if let Some(Step::Write { current, write }) = &planned.step {
+                    let warnings = if selection.task.is_undo() {
+                        kept_sales(write, preview.previewed_at)
+                    } else {
+                        surprising_prices(current, write, preview.previewed_at)
+                    };
+                    for warning in warnings {
                         preview.warn(warning);
                     }
                 }
