@@ -22,7 +22,7 @@ async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
     let copy = Server::start(client.with_database("sqlite:copy.db", &serve)).await;
     let line = copy.logs("unused images are not deleted").await;
     assert_contains(&line, "stanchion media adopt");
-    let path = format!("/v1/products/{product}");
+    let path = format!("/v1/images/{image}");
     let delete = copy.with(&client.key, reqwest::Method::DELETE, &path);
     assert_eq!(delete.header("if-match", "*").fetch().await.status(), 204);
     let adopt = || client.with_database("sqlite:copy.db", &["media", "adopt"]);
