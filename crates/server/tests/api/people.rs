@@ -46,9 +46,11 @@ async fn a_role_decides_what_a_person_can_change(shop: Shop) {
             assert_eq!(request.status().await.as_u16(), status, "{role}");
         }
     }
-    shop.invite(&shop.key, "EDITOR", "owner")
-        .invalid_at("/email")
-        .await;
+    for name in ["EDITOR", "editor\u{200b}"] {
+        shop.invite(&shop.key, name, "owner")
+            .invalid_at("/email")
+            .await;
+    }
 }
 
 async fn a_link_works_once_until_it_expires_or_is_replaced(shop: Shop) {

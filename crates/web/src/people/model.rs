@@ -118,14 +118,16 @@ pub fn normalize_email(email: &str) -> String {
     email.trim().to_lowercase()
 }
 
-/// We send no mail, so this only catches slips, such as a name in the wrong field.
+/// We send no mail, so this only catches slips, such as a name in the wrong field or a pasted zero-width space.
 pub(super) fn is_email(text: &str) -> bool {
     let has_both_parts = text
         .split_once('@')
         .is_some_and(|(user, domain)| !user.is_empty() && !domain.is_empty());
     has_both_parts
         && text.len() <= 254
-        && !text.chars().any(|c| c.is_control() || c.is_whitespace())
+        && text
+            .chars()
+            .all(|c| c.is_ascii_graphic() || c.is_alphanumeric())
 }
 
 pub(super) fn check(name: &str, email: &str) -> Result<(), PeopleError> {
