@@ -162,7 +162,9 @@ impl Authenticator {
             }
             Bearer::Session(session) => {
                 let caller = self.by_key(&session, client, limits, access).await?;
-                caller.filter(|caller| caller.session().is_some())
+                let caller = caller.filter(|caller| caller.session().is_some());
+                let detail = "the session has ended; sign in again";
+                Some(caller.ok_or_else(|| invalid_credentials().detail(detail))?)
             }
             Bearer::Token(text) => self.by_token(text, client).await?,
         };
