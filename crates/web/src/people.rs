@@ -129,7 +129,7 @@ impl People {
             require_role(by, role)?;
             require_other_owner(&mut tx, &person).await?;
             ended = rows::end_access(&mut tx, id).await?;
-            person.role = role.as_str().to_owned();
+            rows::set_role(&mut tx, id, role, by.map(Caller::key)).await?;
         }
         rows::update(&mut tx, &person).await?;
         self.keys.commit_revocation(tx, &ended).await?;

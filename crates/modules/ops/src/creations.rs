@@ -10,18 +10,21 @@ use stanchion_web::keys::{KeyCreator, Keys};
 use utoipa::ToSchema;
 
 /// These tables are small. They are read directly, because the command line needs the list too, and runs none of their modules.
-const CANDIDATES: &str = "SELECT 'person' AS kind, email AS name, created_by AS authors
+const CANDIDATES: &str = "SELECT 'person' AS kind, id, email AS name, created_by AS authors
     FROM stanchion_web.people WHERE removed_at IS NULL AND created_by IS NOT NULL
-    UNION ALL SELECT 'schedule', name, producer FROM stanchion_jobs.schedules WHERE producer IS NOT NULL
-    UNION ALL SELECT 'webhook', name, definition FROM stanchion_events.webhooks
+    UNION ALL SELECT 'person', id, email, role_set_by FROM stanchion_web.people WHERE removed_at IS NULL AND role_set_by IS NOT NULL
+    UNION ALL SELECT 'schedule', NULL, name, producer FROM stanchion_jobs.schedules WHERE producer IS NOT NULL
+    UNION ALL SELECT 'webhook', NULL, name, definition FROM stanchion_events.webhooks
     ORDER BY kind, name";
 
 /// Something that a person has set up.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = PersonCreation)]
 pub struct Creation {
-    /// `person`, `schedule` or `webhook`.
+    /// `person` for someone whom they invited or gave a role, `schedule` or `webhook`.
     pub kind: String,
+    /// Id of the person; `null` for the other kinds.
+    pub id: Option<Uuid>,
     /// The person's email address, or the name of the schedule or the webhook.
     pub name: String,
 }
@@ -37,16 +40,19 @@ impl Creation {
             .read(store, |row| {
                 let creation = Self {
                     kind: row.get("kind")?,
+                    id: row.get("id")?,
                     name: row.get("name")?,
                 };
                 Ok((creation, row.get::<String>("authors")?))
             })
             .await?;
         // A webhook's definition is JSON, and names several authors: whoever has set its URL can be as dangerous as its creator.
-        Ok(candidates
+        let mut creations: Vec<Self> = candidates
             .into_iter()
             .filter(|(_, authors)| authors.split('"').any(|author| theirs.contains(author)))
             .map(|(creation, _)| creation)
-            .collect())
+            .collect();
+        creations.dedup();
+        Ok(creations)
     }
 }

@@ -219,6 +219,8 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
         }
     }
     let ed = shop.join("ed", "editor").await;
+    let promote = shop.request(&max, Method::PATCH, &ed.path);
+    promote.json(&json!({"role": "owner"})).fetch().ok().await;
     let reset = format!("{}/password-link", ed.path);
     let reset = shop
         .request(&max, Method::POST, &reset)
@@ -250,7 +252,7 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
     assert_eq!(details["valid_keys"], json!([]));
     assert_eq!(
         each(&details["creations"], "/name"),
-        json!(["friend@shop.example", "report", "erp"])
+        json!(["ed@shop.example", "friend@shop.example", "report", "erp"])
     );
     shop.invite(&shop.key, "max", "editor").created().await;
 }

@@ -12,6 +12,8 @@ CREATE TABLE stanchion_web.people (
     created_at timestamptz NOT NULL,
     -- `person:ID` or `key:ID`. NULL for the command line.
     created_by text,
+    -- Whoever last changed the role, in the same form.
+    role_set_by text,
     removed_at timestamptz
 );
 CREATE UNIQUE INDEX people_by_email ON stanchion_web.people (email) WHERE removed_at IS NULL;

@@ -5,6 +5,7 @@ use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError, Tx, TxKind};
 
 use super::model::{NewPerson, Person};
+use crate::role::Role;
 
 const BY_EMAIL: &str =
     "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at
@@ -86,13 +87,26 @@ pub(super) async fn insert(
 }
 
 pub(super) async fn update(tx: &mut Tx, person: &Person) -> Result<(), StoreError> {
-    let sql = "UPDATE stanchion_web.people SET name = $2, role = $3, password_hash = $4, process_tag = $5 WHERE id = $1";
+    let sql = "UPDATE stanchion_web.people SET name = $2, password_hash = $3, process_tag = $4 WHERE id = $1";
     let update = Query::new("person_update", sql)
         .bind(person.id)
         .bind(person.name.clone())
-        .bind(person.role.clone())
         .bind(person.password_hash.clone())
         .bind(person.process_tag.clone());
+    execute(tx, update).await
+}
+
+pub(super) async fn set_role(
+    tx: &mut Tx,
+    id: Uuid,
+    role: Role,
+    by: Option<String>,
+) -> Result<(), StoreError> {
+    let sql = "UPDATE stanchion_web.people SET role = $2, role_set_by = $3 WHERE id = $1";
+    let update = Query::new("person_set_role", sql)
+        .bind(id)
+        .bind(role.as_str().to_owned())
+        .bind(by);
     execute(tx, update).await
 }
 

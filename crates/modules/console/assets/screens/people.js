@@ -20,8 +20,8 @@ const COLUMNS = [
 
 /** @param {View} view */
 export async function render(view) {
+  if (view.path[0]) return personPage(view, view.path[0]);
   const people = await loadPeople(view.signal);
-  if (view.path[0]) return personPage(view, view.path[0], people);
   const current = people.filter(({ removed_at }) => !removed_at);
   const removed = people.filter(({ removed_at }) => removed_at);
   return page(

@@ -22,13 +22,12 @@ export function status({ removed_at, has_password }) {
   return has_password ? badge("Active", "good") : badge("Invited", "info");
 }
 
-/** @param {View} view @param {string} id @param {Schemas["Person"][]} people */
-export async function personPage(view, id, people) {
-  const details = await api.get("/v1/people/{id}", {
+/** @param {View} view @param {string} id */
+export async function personPage(view, id) {
+  const person = await api.get("/v1/people/{id}", {
     path: { id },
     signal: view.signal,
   });
-  const { person } = details;
   const actions = !person.removed_at && [
     button("Edit", async () => (await edit(person)) && view.reload()),
     button(person.has_password ? "Reset password" : "New link", () =>
@@ -67,21 +66,17 @@ export async function personPage(view, id, people) {
         subtitle:
           "These keep working when the person is removed or gets another role.",
       },
-      creationTable(view, details, people),
+      creationTable(view, person),
     ),
   );
 }
 
-/** @param {View} view @param {Schemas["PersonDetails"]} details @param {Schemas["Person"][]} people */
-function creationTable(view, { valid_keys, creations }, people) {
+/** @param {View} view @param {Schemas["PersonDetails"]} details */
+function creationTable(view, { valid_keys, creations }) {
   /** @param {Schemas["PersonCreation"]} creation */
-  function pathOf({ kind, name }) {
-    if (kind === "webhook") return ["webhooks", name];
-    if (kind === "schedule") return ["jobs", "schedules"];
-    const invited = people.find(
-      ({ email, removed_at }) => email === name && !removed_at,
-    );
-    return invited ? ["people", invited.id] : ["people"];
+  function pathOf({ kind, id, name }) {
+    if (id) return ["people", id];
+    return kind === "webhook" ? ["webhooks", name] : ["jobs", "schedules"];
   }
   /** @type {Columns<{ kind: string, name: string, action: Child }>} */
   const columns = [

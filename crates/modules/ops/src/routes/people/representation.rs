@@ -84,6 +84,7 @@ pub(crate) struct PersonPage {
 /// A person and what they have set up.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct PersonDetails {
+    #[serde(flatten)]
     pub(super) person: PersonView,
     /// Valid API keys that the person created, directly or through other keys. At most 1,000 are listed.
     pub(super) valid_keys: Vec<KeyView>,
