@@ -209,7 +209,15 @@ const idempotencyKeys = new WeakMap();
  * password and is sent again, so no screen has to handle that.
  * @param {Method} method @param {string} route @param {Options} [options] @returns {Promise<Response>} */
 export async function send(method, route, options = {}) {
-  const { path = {}, query = {}, body, ifMatch, onceFor, key, signal } = options;
+  const {
+    path = {},
+    query = {},
+    body,
+    ifMatch,
+    onceFor,
+    key,
+    signal,
+  } = options;
   // Signing out needs no password.
   const sender = caller && route !== "/v1/session" ? person() : undefined;
   // The URL is relative, so the console also works behind a proxy that adds a prefix.

@@ -28,10 +28,14 @@ export async function render(view) {
     {
       title: "People",
       subtitle: "Who can sign in, and what they may do",
-      actions: button("Invite someone", () => invite(view, current.length === 0 ? "owner" : "editor"), {
-        kind: "primary",
-        icon: "plus",
-      }),
+      actions: button(
+        "Invite someone",
+        () => invite(view, current.length === 0 ? "owner" : "editor"),
+        {
+          kind: "primary",
+          icon: "plus",
+        },
+      ),
     },
     card(
       {},

@@ -50,7 +50,11 @@ export async function actionDialog(task, productIds, tree) {
   const cancel = button("Cancel", () => element.close());
   const settings = form(
     submit,
-    [h("p", { class: "muted" }, task.hint), controls.hasChildNodes() && controls, outlet],
+    [
+      h("p", { class: "muted" }, task.hint),
+      controls.hasChildNodes() && controls,
+      outlet,
+    ],
     [cancel, apply],
     { savesNothing: true },
   );

@@ -142,12 +142,9 @@ export async function list(view) {
     /** @type {string | null | undefined} */
     let cursor;
     do {
-      const found = await findProducts(
-        filters,
-        cursor,
-        view.signal,
-        { brief: true },
-      );
+      const found = await findProducts(filters, cursor, view.signal, {
+        brief: true,
+      });
       if (filters !== view.query || !selection.set(found.items, true)) return;
       cursor = found.next_cursor;
     } while (cursor);
@@ -187,7 +184,10 @@ export async function list(view) {
     const summary = `${plural(failures.length, "change")} could not be saved. Your input is still in the table.`;
     fill(
       problems,
-      failures.length > 0 && [notice("bad", summary), findingTable(failures, "Not saved", "Reason")],
+      failures.length > 0 && [
+        notice("bad", summary),
+        findingTable(failures, "Not saved", "Reason"),
+      ],
     );
     update();
     if (failures.length > 0) problems.scrollIntoView({ block: "center" });

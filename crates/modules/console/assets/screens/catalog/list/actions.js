@@ -154,7 +154,11 @@ export const actions = (tree) => [
     hint: "This deletes the products with their variants and images, and writes off their stock. For 30 days, you can restore them under Activity, but without their stock. If you only want to stop selling them, archive them instead.",
     // Without this scope, the server skips products that have stock.
     controls: (products, view) =>
-      can("stock:write") && writeOffNotice(view, products.map(({ id }) => id)),
+      can("stock:write") &&
+      writeOffNotice(
+        view,
+        products.map(({ id }) => id),
+      ),
     operation: () => ({ type: "delete" }),
     danger: true,
   },

@@ -26,7 +26,7 @@ export const COLUMNS = {
   units: "On hand",
 };
 
-/** Factor by which a price can change without a warning, as in the server's previews. */
+/** Factor by which a price can change without a warning, as in an import. */
 const MAX_PRICE_FACTOR = 10;
 
 /** @param {Seen} seen @param {Column} column */

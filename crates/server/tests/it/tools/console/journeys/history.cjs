@@ -179,7 +179,7 @@ exports.mistake = async (user) => {
   await user.signIn(key);
   await user.completes(
     "undo a change of 5,000 prices",
-    { clicks: 5, fields: 0 },
+    { clicks: 4, fields: 0 },
     async () => {
       await user.link("Activity").click();
       await user.row(/and 1,249 more\s*Ada/).waitFor();
@@ -188,7 +188,6 @@ exports.mistake = async (user) => {
       await user.audit();
       await user.press("Undo");
       await user.sees(/€10.00 → €6\d\d/, user.dialog);
-      await user.dialog.getByLabel("I have checked this").check();
       await user.press("Undo now");
       await user.sees("changes to 1 item were skipped");
     },
