@@ -133,10 +133,37 @@ export function fromClipboard(html) {
     }
     rewrite(body, false);
   }
-  // Windows puts line breaks around the copied part, which would become spaces.
-  for (const edge of [body.firstChild, body.lastChild])
-    if (edge instanceof Text && /^\n\s*$/.test(edge.data)) edge.remove();
-  return clean(body).map(build);
+  const nodes = withoutIndentation(clean(body), true);
+  // LibreOffice puts even one word into a paragraph, at which Firefox would break the line.
+  const [first] = nodes;
+  const isOneParagraph =
+    nodes.length === 1 && typeof first !== "string" && first.tag === "p";
+  return (isOneParagraph ? first.children : nodes).map(build);
+}
+
+/** @param {Clean} node */
+const isBlock = (node) =>
+  typeof node !== "string" &&
+  /^(p|div|h\d|[ou]l|li|blockquote|table|thead|tbody|tr|td|th)$/.test(node.tag);
+
+/** Word processors wrap and indent their HTML. In an editor, that would become spaces and empty paragraphs.
+ * @param {Clean[]} nodes @param {boolean} isInBlock @returns {Clean[]} */
+function withoutIndentation(nodes, isInBlock) {
+  const isEdge = (/** @type {number} */ index) =>
+    index in nodes ? isBlock(nodes[index]) : isInBlock;
+  return nodes
+    .map((node, index) => {
+      if (typeof node !== "string") {
+        if (node.tag === "pre") return node;
+        const children = withoutIndentation(node.children, isBlock(node));
+        return { ...node, children };
+      }
+      const lines = node.split(/\n[\n\t ]*/);
+      if (isEdge(index - 1) && !lines[0]) lines.shift();
+      if (isEdge(index + 1) && !lines.at(-1)) lines.pop();
+      return lines.join(" ");
+    })
+    .filter((node) => node !== "");
 }
 
 /** Writes the content of an element as HTML. @param {Element} element */

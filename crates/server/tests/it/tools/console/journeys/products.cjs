@@ -547,21 +547,24 @@ exports.pasting = async (user) => {
 
   const docs = `<meta charset="utf-8"><b style="font-weight:normal;" id="docs-internal-guid-1"><span style="font-weight:700">soft</span><span style="font-weight:400">,</span><span style="font-style:italic">light</span></b>`;
   const word = `<html><head><style>p.MsoNormal {margin:0}</style></head><body>\r\n<!--StartFragment--><p class=MsoNormal><b\r\nstyle='mso-bidi-font-weight:normal'>soft</b><o:p></o:p></p>\r\n\r\n<p class=MsoNormal><i>light</i></p><!--EndFragment-->\r\n</body></html>`;
+  const writer = `<body dir="ltr"><p style="line-height: 100%">\n<font face="Arial"><b>very\nsoft</b></font></p>\n<ul>\n\t<li><p><i>light</i></p>\n</ul>\n</body>`;
   const nested = `<p style="font:bold 12px serif">soft<em style="font-weight:normal">light</em></p>`;
   for (const [type, data, expected] of [
     ["text/plain", "<b>", "<p>Typed:&lt;b&gt;</p>"],
     ["text/plain", "a\r\nb", "<p>Typed:a</p><p>b</p>"],
     ["text/html", word, "<p>Typed:<b>soft</b></p><p><i>light</i></p>"],
+    [
+      "text/html",
+      writer,
+      "<p>Typed:<b>very soft</b></p><ul><li><p><i>light</i></p></li></ul>",
+    ],
     ["text/html", nested, "<p>Typed:<b>soft</b><i>light</i></p>"],
     ["text/html", docs, "<p>Typed:<b>soft</b>,<i>light</i></p>"],
   ]) {
     await paste(type, data);
     // The browser adds spans and styles, which are not saved.
     const html = await editor.innerHTML();
-    assert.equal(
-      html.replaceAll(/<\/?span.*?>| style=".*?"|\n/g, ""),
-      expected,
-    );
+    assert.equal(html.replaceAll(/<\/?span.*?>| style=".*?"/g, ""), expected);
     await page.keyboard.press("Control+z");
     assert.equal(await editor.innerHTML(), "<p>Typed:</p>");
   }
@@ -577,7 +580,7 @@ exports.pasting = async (user) => {
     (await user.api("GET", `/v1/products/${id}`)).description_html,
     "<p>Typed:<b>soft</b>,<i>light</i>,<b>new</b></p>",
   );
-  // The policy blocks the styles that Chromium writes when it joins paragraphs.
+  // The policy blocks the styles that Chromium writes when it joins paragraphs, even for Backspace.
   user.faults = user.faults.filter(
     (fault) => fault !== "style-src-attr: inline",
   );
