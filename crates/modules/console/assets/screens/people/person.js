@@ -1,5 +1,6 @@
 // One person, with everything that they have set up and that would outlive their account.
-import { api } from "../../lib/api.js";
+import { api, can } from "../../lib/api.js";
+import { h } from "../../lib/dom.js";
 import { words } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import {
