@@ -26,8 +26,8 @@ export const COLUMNS = {
   units: "On hand",
 };
 
-/** Factor by which a price can change without a warning, as in an import. */
-const MAX_PRICE_FACTOR = 10;
+/** Factor by which a price can change without a warning, as in a bulk change. */
+const MAX_PRICE_FACTOR = 2;
 
 /** @param {Seen} seen @param {Column} column */
 function savedText({ variant, units, at }, column) {

@@ -41,7 +41,10 @@ export const confirmPrices = (surprises) =>
       dismiss: "Keep editing",
       submit() {},
     },
-    notice("warn", "These prices are far from the present ones."),
+    notice(
+      "warn",
+      "These prices would more than double, or fall by more than half.",
+    ),
     findingTable(surprises, "Product", "Price"),
   );
 

@@ -54,7 +54,7 @@ const control = (user, label) => user.page.getByLabel(label, { exact: true });
 exports.table = async (user) => {
   const { page } = user;
   await openShop(user, [
-    ...numbered(20),
+    ...numbered(20).map((mug) => ({ ...mug, regular_price: 2000 })),
     {
       sku: "ODD",
       name: `Z${HOSTILE}`,
@@ -100,6 +100,7 @@ exports.table = async (user) => {
   await page.getByRole("searchbox").clear();
   await user.row("MUG-00").waitFor();
   await user.press("Save");
+  await user.confirm("Save anyway");
   await user.row(/MUG-00.*from 10 to 9/).waitFor();
   await user.row(/MUG-02.*changed the regular price to 33,00/).waitFor();
   await user.row(/MUG-03.*ambiguous/).waitFor();
@@ -117,6 +118,7 @@ exports.table = async (user) => {
   await user.audit();
   await user.fill({ "Regular price of MUG-03": "19,5" });
   await user.press("Save");
+  await user.confirm("Save anyway");
   await user.sees("Saved 3 changes");
   assert.equal(await onHand(user, "MUG-00"), 15);
   assert.equal((await user.variant("MUG-02")).price.amount, 700);
@@ -199,6 +201,7 @@ exports.list = async (user) => {
   const { id } = await user.variant("CAP-M");
   await user.api("PATCH", `/v1/variants/${id}`, { regular_price: 9900 });
   await user.press("Save");
+  await user.confirm("Save anyway");
   await user.row(/CAP-M.*changed the regular price to €99.00/).waitFor();
   assert.deepEqual(
     await prices("APRON", "BOWL", "CAP-S", "CAP-M", "CAP-L", "MUG-00"),
