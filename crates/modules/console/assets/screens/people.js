@@ -37,17 +37,14 @@ export async function render(view) {
         },
       ),
     },
-    card(
-      {},
-      table(
-        COLUMNS,
-        current,
-        empty({
-          icon: "people",
-          title: "No one has an account yet",
-          text: "Start by inviting yourself as an owner.",
-        }),
-      ),
+    table(
+      COLUMNS,
+      current,
+      empty({
+        icon: "people",
+        title: "No one has an account yet",
+        text: "Start by inviting yourself as an owner.",
+      }),
     ),
     removed.length > 0 &&
       card({ title: "Removed people" }, table(COLUMNS, removed)),

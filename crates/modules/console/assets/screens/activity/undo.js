@@ -4,7 +4,7 @@ import { button, toast } from "../../lib/ui.js";
 import { actionDialog } from "./dialog.js";
 
 const HINTS = {
-  Undo: "This brings back the earlier values, except those that have been changed again since. Quantities stay as they are.",
+  Undo: "This brings back the earlier values, except those that have been changed again since. Anything that the change created is deleted. Quantities stay as they are.",
   Restore:
     "A deleted product comes back with its variants and images. Its stock was written off, so enter the quantities again.",
 };

@@ -19,7 +19,12 @@ const loadHistory = (product, query, signal) =>
   });
 
 /** @param {View} view @param {string} id @param {Tree} tree */
-export function historyCard(view, id, tree) {
+export function historyCard(view, id, tree, { isDeleted = false } = {}) {
+  /** Undoing a creation would delete the product, which has its own button. @param {Schemas["HistoryEntry"]} entry */
+  const canUndo = ({ kind, fields }) =>
+    isDeleted
+      ? kind === "deleted"
+      : kind === "updated" && fields.some(({ field }) => field !== "images");
   /** @param {Schemas["HistoryEntry"]} entry */
   const item = (entry) =>
     h(
@@ -34,16 +39,17 @@ export function historyCard(view, id, tree) {
           h(
             "a",
             { href: href(["activity", entry.action_id]) },
-            kindName(entry.action_kind),
+            `See the ${kindName(entry.action_kind).toLowerCase()}`,
           ),
       ),
       h("div", { class: "grow" }, describeChange(entry, tree)),
-      undoButton(view, tree, {
-        actionId: entry.action_id,
-        productIds: [id],
-        isDeletion: entry.kind === "deleted",
-        small: true,
-      }),
+      canUndo(entry) &&
+        undoButton(view, tree, {
+          actionId: entry.action_id,
+          productIds: [id],
+          isDeletion: isDeleted,
+          small: true,
+        }),
     );
   return card(
     { title: "History" },
@@ -68,6 +74,6 @@ export async function deletedProduct(view, id, tree) {
         "This product was deleted. A product can be restored for 30 days after its deletion.",
       back: ["Catalog", lastVisit.url],
     },
-    historyCard(view, id, tree),
+    historyCard(view, id, tree, { isDeleted: true }),
   );
 }
