@@ -197,8 +197,7 @@ impl SignIn {
         if verdict.is_allowed() {
             return Ok(());
         }
-        let detail =
-            "too many failed attempts; try again in five minutes";
+        let detail = "too many failed attempts; try again in five minutes";
         Err(Problem::from_verdict(&verdict).detail(detail))
     }
 

@@ -665,6 +665,22 @@ async fn a_sale_shows_the_lowest_prior_price_if_it_is_known(shop: Shop) {
     }
     assert_eq!(prior_prices().await, json!([4999, null, null, null]));
 
+    for (days_hidden, expected) in [(6, json!(4999)), (8, json!(null))] {
+        let hide = json!({"status": "draft", "variants": [{"sku": "a", "enabled": false}]});
+        shop.patch("/v1/products/a", hide).await;
+        let backdate = Query::new(
+            "backdate",
+            "UPDATE stanchion_catalog.publications SET hidden_at = now() - $1 WHERE hidden_at IS NOT NULL",
+        );
+        backdate
+            .bind_duration(Duration::from_hours(days_hidden * 24))
+            .execute(&shop.world.store)
+            .await
+            .unwrap();
+        shop.undo(&shop.last_action().await).await;
+        assert_eq!(prior_prices().await, json!([expected, null, null, null]));
+    }
+
     // Clients send pages back. Release 0.1 rejects the field, and the next release may add it.
     let mut page = shop.world.get("/v1/products/a").fetch().ok().await;
     assert_eq!(page["variants"][0].get("lowest_prior_price"), None);

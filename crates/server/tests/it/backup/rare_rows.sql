@@ -1,7 +1,7 @@
 -- Rows of tables that the HTTP interface fills only in rare cases.
 INSERT INTO stanchion_jobs_schedules (name, definition, producer, fired_us)
 VALUES ('nightly', '{"cron":"0 3 29 2 *","job":{"kind":"report","queue":"reports"}}', 'token:reports', unixepoch() * 1000000);
-INSERT INTO stanchion_catalog_publications (id, published_at_us) VALUES (randomblob(16), unixepoch() * 1000000);
+INSERT INTO stanchion_catalog_publications (id, published_at_us, hidden_at_us) VALUES (randomblob(16), unixepoch() * 1000000, 1);
 INSERT INTO stanchion_catalog_image_lists (product_id, list) VALUES (randomblob(16), '[{"source":"0f","alt":"Grün"}]');
 UPDATE stanchion_catalog_images SET source = '0f', is_listed = 1, inbox = '{"files":{},"sorted_position":0}';
 INSERT INTO stanchion_jobs_suspects (input, crashes, last_at_us) VALUES (randomblob(32), 1, unixepoch() * 1000000);
