@@ -361,9 +361,14 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
             json!({"delta": 1, "reason": "delivery"}),
         )
     };
-    assert!(deliver().await.status().is_success());
+    // The delivery purges the page a moment later, and that must not happen once the queues are full.
     eventually("the product is cached", SOON, || is_cached(&world, &path)).await;
-
+    let sold_out = world.get(&path).read_json().await;
+    assert!(deliver().await.status().is_success());
+    eventually("the new level is cached", SOON, || async {
+        world.get(&path).read_json().await != sold_out && is_cached(&world, &path).await
+    })
+    .await;
     eventually("the list is cached", SOON, || {
         is_cached(&world, "/v1/products")
     })
