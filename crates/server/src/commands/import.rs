@@ -142,7 +142,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let (sender, events) = mpsc::channel(EVENTS);
     let progress = Progress::start(&session.clock, size.filter(|_| import.is_streamed()));
     let author = Author {
-        id: "command".to_owned(),
+        id: "command:import".to_owned(),
         name: "stanchion import".to_owned(),
     };
     let import = products.import(import, author, sender).context(

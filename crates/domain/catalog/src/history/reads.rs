@@ -37,7 +37,7 @@ pub struct ActionView {
     pub id: Uuid,
     /// Its kind.
     pub kind: ActionKind,
-    /// Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command` for the command line.
+    /// Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command:NAME` for the command line.
     pub author_id: String,
     /// The author's name at that time.
     pub author_name: String,
