@@ -10,7 +10,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_limiter::{Check, Initial, Limit, Limiter, OwnedCheck, Rate};
+use stanchion_limiter::{Check, Initial, Limit, Limiter, OwnedCheck, Rate, Verdict};
 use stanchion_web::auth::{Caller, invalid_credentials};
 use stanchion_web::people::{People, PeopleError, Person, Session, normalize_email};
 use stanchion_web::{Host, Problem, ProblemKind, Secret};
@@ -192,8 +192,16 @@ impl SignIn {
         blake3::keyed_hash(&self.account_key, input).to_string()
     }
 
+    /// Takes the tokens. This avoids [`Limiter::check_owned`], which would apply the overrides of a stored limit with the same name.
     async fn charge(&self, checks: &[OwnedCheck]) -> Result<(), Problem> {
-        let verdict = self.limiter.check_owned(checks.to_vec()).await?;
+        let mut borrowed = Vec::new();
+        let mut limits = Vec::new();
+        for check in checks {
+            borrowed.push(Check::new(&check.limit, &check.key, check.cost)?);
+            limits.push(Arc::clone(&check.limit));
+        }
+        let decisions = self.limiter.check(&borrowed).await?;
+        let verdict = Verdict::new(limits.into_iter().zip(decisions).collect());
         if verdict.is_allowed() {
             return Ok(());
         }

@@ -116,6 +116,21 @@ async fn a_botnet_is_throttled_and_cannot_lock_out_a_known_browser() {
 }
 
 #[tokio::test]
+async fn a_stored_limit_with_the_same_name_does_not_affect_sign_ins() {
+    let shop = start().await;
+    shop.join("ann", "owner").await;
+    let tiny = json!({"rate": {"tokens": 1, "period_seconds": 3_600}, "burst": 1});
+    for (suffix, status) in [("", 201), ("/override?key=203.0.113.1", 204)] {
+        let path = format!("/v1/limits/stanchion.sign-in.network{suffix}");
+        let put = shop.world.request(Method::PUT, &path);
+        let response = put.bearer_auth(&shop.key).json(&tiny).fetch().await;
+        assert_eq!(response.status().as_u16(), status);
+    }
+    assert_eq!(status_from(1, shop.sign_in("ann", "typo")).await, 401);
+    assert_eq!(status_from(1, shop.sign_in("ann", PASSWORD)).await, 201);
+}
+
+#[tokio::test]
 async fn no_other_origin_can_use_a_session() {
     let shop = start().await;
     let ann = shop.join("ann", "owner").await;
