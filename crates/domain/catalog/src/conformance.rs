@@ -77,6 +77,7 @@ macro_rules! conformance_cases {
             history::a_change_is_recorded_only_with_its_write,
             history::a_run_moves_from_each_position_once,
             history::actions_expire_after_90_days,
+            history::a_restore_brings_back_only_the_ready_images,
             history::a_deleted_product_keeps_its_images_for_as_long_as_it_can_be_restored,
             prices::the_database_and_the_model_agree_on_the_price,
             prices::a_sale_starts_and_ends_once_and_keeps_preconditions_valid,

@@ -361,8 +361,10 @@ pub(crate) fn placeholders(dialect: Dialect) -> Vec<(&'static str, String)> {
             "json_group_array({image} ORDER BY i.position, i.id)",
         ),
     };
-    let images =
-        format!("(SELECT {images} FROM stanchion_catalog.images AS i WHERE i.product_id = p.id)");
+    // A restored product can have orphans that have not been swept yet.
+    let images = format!(
+        "(SELECT {images} FROM stanchion_catalog.images AS i WHERE i.product_id = p.id AND i.state <> 'orphaned')"
+    );
     let state = PRODUCT_STATE.map(|name| (name, format!("p.{name}")));
     let fields = PRODUCT_COLUMNS.iter();
     let fields = fields.map(|column| (column.name(), column.selected("p")));

@@ -124,6 +124,24 @@ pub(super) async fn actions_expire_after_90_days(subject: Subject) {
     assert_eq!(action_ids(&subject).await, [kept]);
 }
 
+pub(super) async fn a_restore_brings_back_only_the_ready_images(subject: Subject) {
+    let id = subject.add("A-1", "Lamp").await.id;
+    images::add(&subject, 1, id).await;
+    let ready = images::settle(&subject, 1, id, ImageState::Ready).await;
+    images::add(&subject, 2, id).await;
+    let (editor, action) = acting(&subject, 0);
+    editor.delete(id).await;
+
+    let (_, undo) = plan(&subject, json!({"type": "undo", "action_id": action}), id).await;
+    let Some(Step::Write { write, .. }) = undo.step else {
+        panic!("not restored: {:?}", undo.skips);
+    };
+    let saved = subject.catalog.write(None, [*write].into()).await;
+    saved.expect("restored");
+    let restored = subject.read(id).await.expect("a product");
+    assert_eq!(restored.images, ready.images);
+}
+
 pub(super) async fn a_deleted_product_keeps_its_images_for_as_long_as_it_can_be_restored(
     subject: Subject,
 ) {
