@@ -101,6 +101,8 @@ pub struct Write {
     pub state: ProductState,
     /// Whether it brings a deleted product back.
     pub(crate) is_restored: bool,
+    /// The ready images that come back with it.
+    pub(crate) restored_images: Vec<Uuid>,
     /// Its entry in the history, if an action has prepared it.
     pub(crate) record: Option<Arc<Record>>,
 }
@@ -304,6 +306,7 @@ pub fn prepare(
         currency: input.currency,
         state,
         is_restored: false,
+        restored_images: Vec::new(),
         record: None,
     }))
 }

@@ -22,7 +22,7 @@ use stanchion_store::{Backend, StoreError, Tx};
 use self::postgres::{IfLocked, Writer};
 use crate::history::record::Entry;
 use crate::model::currency;
-use crate::{Catalog, CatalogError, Revision, Saved, Status, Write};
+use crate::{Catalog, CatalogError, IMAGE_TOPIC, ImageState, Revision, Saved, Status, Write};
 
 /// An import also fills the feed. Without statistics, each poll of each server reads the whole feed.
 const ANALYZE: &str = "ANALYZE stanchion_catalog.products, stanchion_catalog.variants, stanchion_catalog.memberships, stanchion_store.feed";
@@ -143,6 +143,22 @@ impl Accepted<'_> {
         };
         state.to_change(write.id, write.version, kind)
     }
+}
+
+/// Returns a batch's entries for the change feed. A deletion has reported its images as deleted, so a restore announces them again.
+fn feed_entries(batch: &[Accepted<'_>]) -> Vec<Change> {
+    let mut changes = Vec::with_capacity(batch.len());
+    for new in batch {
+        changes.push(new.to_change());
+        changes.extend(new.write.restored_images.iter().map(|id| Change {
+            topic: IMAGE_TOPIC.into(),
+            key: id.to_string(),
+            version: new.write.version,
+            kind: Kind::Updated,
+            state: Some(ImageState::Ready.as_str().into()),
+        }));
+    }
+    changes
 }
 
 /// Selects the writes that follow the `stored` revisions of their products, and checks the currency of new products against the shop's.

@@ -4,9 +4,10 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use stanchion_kernel::{Author, Clock, Entropy, Ids, Uuid};
 use stanchion_store::StoreError;
+use stanchion_store::feed::Kind;
 
 use super::retention::delete_days_ago;
-use super::{Subject, images};
+use super::{Subject, changes, images};
 use crate::ImageState;
 use crate::history::{Action, ActionFilter, ActionKind, Planned, Selection, SkipReason, Step};
 
@@ -131,6 +132,8 @@ pub(super) async fn a_restore_brings_back_only_the_ready_images(subject: Subject
     images::add(&subject, 2, id).await;
     let (editor, action) = acting(&subject, 0);
     editor.delete(id).await;
+    let mut tail = subject.tail().await;
+    changes(&mut tail).await;
 
     let (_, undo) = plan(&subject, json!({"type": "undo", "action_id": action}), id).await;
     let Some(Step::Write { write, .. }) = undo.step else {
@@ -140,6 +143,12 @@ pub(super) async fn a_restore_brings_back_only_the_ready_images(subject: Subject
     saved.expect("restored");
     let restored = subject.read(id).await.expect("a product");
     assert_eq!(restored.images, ready.images);
+    let entries = changes(&mut tail).await;
+    assert_eq!(entries.len(), 2, "{entries:?}");
+    assert_eq!(entries[0].kind, Kind::Created);
+    assert_eq!(entries[1].key, images::id(1).to_string());
+    assert_eq!(entries[1].state.as_deref(), Some("ready"));
+    assert_eq!(entries[1].version, restored.revision.version);
 }
 
 pub(super) async fn a_deleted_product_keeps_its_images_for_as_long_as_it_can_be_restored(

@@ -355,6 +355,7 @@ impl Batch {
             return Ok(None);
         };
         write.is_restored = true;
+        write.restored_images = remains.images.iter().map(|image| image.id).collect();
         write.state.former_slug = None;
         write.currency.clone_from(&deletion.diff.currency);
         Ok(Some(self.step(remains, write)))

@@ -10,7 +10,7 @@ use stanchion_store::query::Row;
 use stanchion_store::{Postgres, Store, StoreError, Transaction as _, Tx};
 
 use super::claims::{Claims, Lookup, derived_slug};
-use super::{Accepted, accept, first_currency, lost_race, results};
+use super::{Accepted, accept, feed_entries, first_currency, lost_race, results};
 use crate::history::record;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
@@ -133,7 +133,7 @@ impl<'a> Writer<'a> {
         }
         let entries = batch.iter().filter_map(Accepted::to_entry).collect();
         record::insert(self.store, self.tx, entries).await?;
-        let changes = batch.iter().map(Accepted::to_change).collect();
+        let changes = feed_entries(&batch);
         append(self.tx, changes).await?;
         Ok(results(writes.len(), batch))
     }

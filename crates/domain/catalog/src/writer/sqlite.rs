@@ -10,7 +10,7 @@ use stanchion_store::feed::append_sqlite;
 use stanchion_store::{Sqlite, Store, StoreError, Transaction as _, Tx};
 
 use super::claims::{Claims, Lookup};
-use super::{Accepted, accept, first_currency, results};
+use super::{Accepted, accept, feed_entries, first_currency, results};
 use crate::history::record;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
@@ -141,7 +141,7 @@ fn write_all(
     }
     let entries: Vec<_> = batch.iter().filter_map(Accepted::to_entry).collect();
     record::insert_on_sqlite(connection, now, &entries)?;
-    let changes: Vec<_> = batch.iter().map(Accepted::to_change).collect();
+    let changes = feed_entries(&batch);
     append_sqlite(connection, now, &changes)?;
     Ok(results(writes.len(), batch))
 }
