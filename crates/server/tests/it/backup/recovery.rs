@@ -79,6 +79,8 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
     let command = |arguments| process(site.path(), NEW, arguments);
     let rare = include_str!("rare_rows.sql");
     site.connect().execute_batch(rare).expect("rare rows");
+    // The running server does not know this phase, so the run stays unfinished.
+    execute(&site, "UPDATE stanchion_catalog.runs SET phase = 'later'").await;
     let cart = json!({"lines": [{"sku": "TENT", "quantity": 1}]});
     let cart = server.post("/v1/reservations", cart).await;
     let confirm = format!("/v1/reservations/{}/confirm", crate::server::id_of(&cart));
@@ -99,7 +101,7 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
         .join(" ");
     let key = format!("keys {}", key["id"].as_str().expect("an id"));
     let others = "passwords zoe@shop.example,mitigations calm,reservations held 1,orders confirmed 1 not shipped,\
-        jobs mail.send 1,schedules nightly of token:reports,\
+        jobs mail.send 1,schedules nightly of token:reports,actions edit by,\
         switches imports disabled,limits mails,overrides mails 1000 tokens in 1.0 s for vip,webhooks shop";
     for item in others.split(',').chain([key.as_str()]) {
         assert_contains(&listed, &format!("valid again: {item}"));
