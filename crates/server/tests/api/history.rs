@@ -18,6 +18,8 @@ on_both_databases! {
     a_bulk_change_skips_what_its_preview_did_not_show
     each_operation_is_applied_and_undone
     an_import_is_one_action_and_its_undo_touches_no_quantity
+    an_undo_puts_withdrawn_products_back_on_sale
+    an_undo_waits_for_carts_and_unshipped_orders
     deleted_products_are_restored_unless_their_skus_are_in_use
     changes_of_variants_and_categories_are_undone
     a_preview_warns_of_a_price_jump_but_not_of_its_undo
@@ -375,6 +377,55 @@ async fn an_import_is_one_action_and_its_undo_touches_no_quantity(shop: Shop) {
         json!([4999, 200, 300])
     );
     assert_eq!(shop.get("/v1/stock/b").await["on_hand"], 5);
+}
+
+async fn an_undo_puts_withdrawn_products_back_on_sale(shop: Shop) {
+    let file =
+        "Handle,Title,Option1 Name,Option1 Value,SKU,Price,Status\ntee,Tee,Size,S,S,9,active";
+    shop.import(&format!("{file}\ntee,,,M,M,9,\nmug,Mug,,,MUG,9,active"))
+        .await;
+    let creation = shop.last_action().await;
+    let path = "/v1/catalog/import?complete=true&withdraw=true";
+    let report = shop
+        .request(Method::POST, path)
+        .body(file)
+        .read_text()
+        .await;
+    assert_eq!(shop.last_action().await["change_count"], 2, "{report}");
+    assert_eq!(shop.world.get("/v1/products/mug").status().await, 404);
+
+    shop.undo(&shop.last_action().await).await;
+    assert_eq!(shop.world.get("/v1/products/mug").status().await, 200);
+    assert_eq!(shop.variants("/enabled").await, json!([true, true, true]));
+    assert_eq!(shop.undo(&creation).await["skips"], json!([]));
+    assert_eq!(shop.variants("/sku").await, json!([]));
+}
+
+async fn an_undo_waits_for_carts_and_unshipped_orders(shop: Shop) {
+    shop.create("card", json!({"track_stock": false})).await;
+    let creation = shop.last_action().await;
+    shop.create("a", json!({"stock": {"on_hand": 3}})).await;
+    shop.patch("/v1/products/a", json!({"sku": "b"})).await;
+    let renaming = shop.last_action().await;
+    let lines = json!({"lines": [{"sku": "b", "quantity": 1}, {"sku": "card", "quantity": 1}]});
+    let cart = shop
+        .post("/v1/reservations", &lines)
+        .fetch()
+        .created()
+        .await;
+    assert_eq!(
+        shop.undo(&renaming).await["skips"][0]["detail"],
+        "b is in a customer's cart. Try again later."
+    );
+
+    let confirm = format!("/v1/reservations/{}/confirm", id_of(&cart));
+    shop.post(&confirm, &json!({})).fetch().ok().await;
+    assert_eq!(
+        shop.undo(&creation).await["skips"][0]["detail"],
+        "An order of card has not been shipped yet."
+    );
+    assert_eq!(shop.undo(&renaming).await["skips"], json!([]));
+    assert_eq!(shop.get("/v1/stock/a").await["confirmed"], 1);
 }
 
 async fn deleted_products_are_restored_unless_their_skus_are_in_use(shop: Shop) {
