@@ -83,7 +83,7 @@ impl SignIn {
             OwnedCheck::new(&self.per_network, caller.network()),
             OwnedCheck::new(&self.per_account, self.bucket_key(email.as_bytes())),
         ];
-        let device = attempt
+        let mut device = attempt
             .device
             .as_ref()
             .filter(|cookie| self.is_signed(cookie, &email));
@@ -96,7 +96,14 @@ impl SignIn {
         };
         let _place = enter(queue)?;
         // Every attempt pays first, or parallel guesses would all pass before the first one has failed.
-        self.charge(&checks).await?;
+        if let Err(refusal) = self.charge(&checks).await {
+            if device.take().is_none() {
+                return Err(refusal);
+            }
+            // A thief can empty the bucket of this cookie. Its owner must still get as far as a stranger would.
+            checks.clone_from(&as_stranger);
+            self.charge(&checks).await?;
+        }
         let person = self.people.find_by_email(&email).await?;
         // A new password turns a thief's browser into a stranger again.
         if let Some(cookie) = device

@@ -108,11 +108,22 @@ async fn a_botnet_is_throttled_and_cannot_lock_out_a_known_browser() {
         assert_eq!(known(PASSWORD).status().await, 201);
     }
     assert!(!shop.is_signed_in(&ann).await);
-    // A stolen device cookie buys only a few guesses.
     for _ in 0..10 {
-        assert_eq!(known("guess").status().await, 401);
+        assert_eq!(known("typo").status().await, 401);
     }
-    assert_eq!(known("guess").status().await, 429);
+}
+
+#[tokio::test]
+async fn a_stolen_device_cookie_buys_ten_more_guesses_and_locks_no_one_out() {
+    let shop = start().await;
+    let ann = shop.join("ann", "owner").await;
+    let known = |password: &str| shop.sign_in("ann", password).header("cookie", &ann.cookies);
+    // The thief's network has ten guesses even without the cookie.
+    for _ in 0..20 {
+        assert_eq!(status_from(1, known("guess")).await, 401);
+    }
+    assert_eq!(status_from(1, known("guess")).await, 429);
+    assert_eq!(status_from(2, known(PASSWORD)).await, 201);
 }
 
 #[tokio::test]
