@@ -106,6 +106,7 @@ impl People {
         if by.is_some() {
             require_other_owner(&mut tx, &person).await?;
         }
+        rows::record_reset(&mut tx, id, by.map(Caller::key)).await?;
         self.commit_link(tx, person, by).await
     }
 

@@ -15,7 +15,7 @@ use crate::files::{self, File};
 stanchion_kernel::section! {
     /// `[console]`: the web console.
     [console] ConsoleSection {
-        /// Whether the server serves the console at `/`. The console can do only what the API allows for the key that a user enters.
+        /// Whether the server serves the console at `/`. The console can do only what the API allows for whoever is signed in.
         enabled: bool = true, Boolean;
     }
 }

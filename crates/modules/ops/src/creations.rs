@@ -13,6 +13,7 @@ use utoipa::ToSchema;
 const CANDIDATES: &str = "SELECT 'person' AS kind, id, email AS name, created_by AS authors
     FROM stanchion_web.people WHERE removed_at IS NULL AND created_by IS NOT NULL
     UNION ALL SELECT 'person', id, email, role_set_by FROM stanchion_web.people WHERE removed_at IS NULL AND role_set_by IS NOT NULL
+    UNION ALL SELECT 'person', id, email, reset_by FROM stanchion_web.people WHERE removed_at IS NULL AND reset_by IS NOT NULL
     UNION ALL SELECT 'schedule', NULL, name, producer FROM stanchion_jobs.schedules WHERE producer IS NOT NULL
     UNION ALL SELECT 'webhook', NULL, name, definition FROM stanchion_events.webhooks
     ORDER BY kind, name";
@@ -21,7 +22,7 @@ const CANDIDATES: &str = "SELECT 'person' AS kind, id, email AS name, created_by
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = PersonCreation)]
 pub struct Creation {
-    /// `person` for someone whom they invited or gave a role, `schedule` or `webhook`.
+    /// `schedule`, `webhook`, or `person` for someone who got an invitation, a role or a reset link from them.
     pub kind: String,
     /// Id of the person; `null` for the other kinds.
     pub id: Option<Uuid>,

@@ -221,7 +221,8 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
     let ed = shop.join("ed", "editor").await;
     let promote = shop.request(&max, Method::PATCH, &ed.path);
     promote.json(&json!({"role": "owner"})).fetch().ok().await;
-    let reset = format!("{}/password-link", ed.path);
+    let eve = shop.join("eve", "editor").await;
+    let reset = format!("{}/password-link", eve.path);
     let reset = shop
         .request(&max, Method::POST, &reset)
         .fetch()
@@ -252,7 +253,13 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
     assert_eq!(details["valid_keys"], json!([]));
     assert_eq!(
         each(&details["creations"], "/name"),
-        json!(["ed@shop.example", "friend@shop.example", "report", "erp"])
+        json!([
+            "ed@shop.example",
+            "eve@shop.example",
+            "friend@shop.example",
+            "report",
+            "erp"
+        ])
     );
     shop.invite(&shop.key, "max", "editor").created().await;
 }

@@ -14,6 +14,8 @@ CREATE TABLE stanchion_web.people (
     created_by text,
     -- Whoever last changed the role, in the same form.
     role_set_by text,
+    -- Whoever last reset the password, and so could have chosen the new one.
+    reset_by text,
     removed_at timestamptz
 );
 CREATE UNIQUE INDEX people_by_email ON stanchion_web.people (email) WHERE removed_at IS NULL;

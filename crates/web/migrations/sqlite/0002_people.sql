@@ -14,6 +14,8 @@ CREATE TABLE stanchion_web_people (
     created_by TEXT,
     -- Whoever last changed the role, in the same form.
     role_set_by TEXT,
+    -- Whoever last reset the password, and so could have chosen the new one.
+    reset_by TEXT,
     removed_at_us INTEGER
 ) STRICT, WITHOUT ROWID;
 CREATE UNIQUE INDEX stanchion_web_people_by_email ON stanchion_web_people (email) WHERE removed_at_us IS NULL;

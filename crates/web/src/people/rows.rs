@@ -110,6 +110,15 @@ pub(super) async fn set_role(
     execute(tx, update).await
 }
 
+pub(super) async fn record_reset(
+    tx: &mut Tx,
+    id: Uuid,
+    by: Option<String>,
+) -> Result<(), StoreError> {
+    let sql = "UPDATE stanchion_web.people SET reset_by = $2 WHERE id = $1";
+    execute(tx, Query::new("person_reset", sql).bind(id).bind(by)).await
+}
+
 pub(super) async fn remove(tx: &mut Tx, id: Uuid) -> Result<(), StoreError> {
     let sql =
         "UPDATE stanchion_web.people SET removed_at = now(), password_hash = NULL WHERE id = $1";
