@@ -60,7 +60,8 @@ class ActionWarning(TypedDict):
 
     kind: str
     """
-    `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half.
+    `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. An undo warns only
+    of a `kept_sale`, whose price is less than half of the restored one.
     """
     message: str
     """
@@ -2058,7 +2059,11 @@ class PersonCreation(TypedDict):
 
     kind: str
     """
-    `person`, `schedule` or `webhook`.
+    `schedule`, `webhook`, or `person` for someone who got an invitation, a role or a reset link from them.
+    """
+    id: NotRequired[str | None]
+    """
+    Id of the person; `null` for the other kinds.
     """
     name: str
     """
@@ -2872,6 +2877,7 @@ SkippedChangeReason: TypeAlias = Literal[
     "missing",
     "has_stock",
     "sku_taken",
+    "slug_taken",
     "expired",
     "irreversible",
     "failed",
@@ -4895,12 +4901,11 @@ class Person(TypedDict):
     """
 
 
-class PersonDetails(TypedDict):
+class PersonDetails(Person):
     """
     A person and what they have set up.
     """
 
-    person: Person
     valid_keys: list[Key]
     """
     Valid API keys that the person created, directly or through other keys. At most 1,000 are listed.
@@ -5927,7 +5932,7 @@ class Action(TypedDict):
     """
     author_id: str
     """
-    Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command` for the command line.
+    Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command:NAME` for the command line.
     """
     author_name: str
     """
@@ -6029,7 +6034,7 @@ class ActionPreview(TypedDict):
     """
     warnings: list[ActionWarning]
     """
-    Changes that are valid, but often a mistake. An undo has none, because it only brings back earlier values.
+    Changes that are valid, but often a mistake.
     """
 
 

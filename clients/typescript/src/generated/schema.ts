@@ -2305,7 +2305,7 @@ export interface components {
             id: string;
             /** @description Its kind. */
             kind: components["schemas"]["ActionKind"];
-            /** @description Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command` for the command line. */
+            /** @description Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command:NAME` for the command line. */
             author_id: string;
             /** @description The author's name at that time. */
             author_name: string;
@@ -2384,7 +2384,7 @@ export interface components {
             changes: components["schemas"]["CatalogChange"][];
             /** @description The first 100 skipped changes. */
             skips: components["schemas"]["SkippedChange"][];
-            /** @description Changes that are valid, but often a mistake. An undo has none, because it only brings back earlier values. */
+            /** @description Changes that are valid, but often a mistake. */
             warnings: components["schemas"]["ActionWarning"][];
         };
         /** @description The progress of a bulk change or an undo, in products. */
@@ -2409,7 +2409,10 @@ export interface components {
         };
         /** @description All warnings of one kind. */
         ActionWarning: {
-            /** @description `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. */
+            /**
+             * @description `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. An undo warns only
+             *     of a `kept_sale`, whose price is less than half of the restored one.
+             */
             kind: string;
             /** @description Explanation, as a sentence. */
             message: string;
@@ -4862,14 +4865,18 @@ export interface components {
         };
         /** @description Something that a person has set up. */
         PersonCreation: {
-            /** @description `person`, `schedule` or `webhook`. */
+            /** @description `schedule`, `webhook`, or `person` for someone who got an invitation, a role or a reset link from them. */
             kind: string;
+            /**
+             * Format: uuid
+             * @description Id of the person; `null` for the other kinds.
+             */
+            id?: string | null;
             /** @description The person's email address, or the name of the schedule or the webhook. */
             name: string;
         };
         /** @description A person and what they have set up. */
-        PersonDetails: {
-            person: components["schemas"]["Person"];
+        PersonDetails: components["schemas"]["Person"] & {
             /** @description Valid API keys that the person created, directly or through other keys. At most 1,000 are listed. */
             valid_keys: components["schemas"]["Key"][];
             /** @description The people, schedules and webhooks that the person set up, either directly or with their API keys, even revoked ones. */
@@ -6002,7 +6009,7 @@ export interface components {
          * @description The reasons for leaving out a change.
          * @enum {string}
          */
-        SkippedChangeReason: "changed" | "missing" | "has_stock" | "sku_taken" | "expired" | "irreversible" | "failed" | "refused";
+        SkippedChangeReason: "changed" | "missing" | "has_stock" | "sku_taken" | "slug_taken" | "expired" | "irreversible" | "failed" | "refused";
         /** @description Job that was not changed. */
         SkippedJob: {
             /** Format: uuid */
