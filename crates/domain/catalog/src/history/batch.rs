@@ -260,11 +260,12 @@ impl Batch {
         stocked: &HashSet<String>,
         planned: &mut Planned,
     ) -> Result<(), CatalogError> {
+        if item.changes.iter().any(|change| change.diff.is_empty()) {
+            planned.refuse(SkipReason::Irreversible, "Its history cannot be read.");
+            return Ok(());
+        }
+        undo::join_repeated_fields(&mut item.changes);
         for change in &mut item.changes {
-            if change.diff.is_empty() {
-                planned.refuse(SkipReason::Irreversible, "Its history cannot be read.");
-                return Ok(());
-            }
             if change.subject.category.is_none() {
                 undo::skip_irreversible(&mut change.diff, planned);
                 if change.subject.kind == ChangeKind::Updated {

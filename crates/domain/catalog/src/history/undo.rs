@@ -3,10 +3,11 @@
 //! Suppose that an action has changed a price from 660 to 10. If the price is still 10, it becomes 660 again. If it is 660, someone has
 //! already corrected it, so a repeated undo does nothing. Any other price is a later decision, which is kept and reported.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::mem::take;
 use std::sync::LazyLock;
 
+use serde_json::Value;
 use stanchion_kernel::{Uuid, json};
 use utoipa::PartialSchema;
 
@@ -50,6 +51,31 @@ pub(super) fn skip_irreversible(diff: &mut Diff, planned: &mut Planned) {
         }
         is_known
     });
+}
+
+/// Joins an action's consecutive changes of one field, which are given newest first. If an import has changed a price from 660 to 600 and
+/// then to 10, a present price of 600 is a later decision, and not a step of that import.
+///
+/// Creations and descriptions stay in their own changes, because they are reverted as a whole.
+pub(super) fn join_repeated_fields(changes: &mut [Recorded]) {
+    let mut former_values: HashMap<(Option<Uuid>, String), &mut Value> = HashMap::new();
+    for change in changes {
+        let fields = &mut change.diff.fields;
+        fields.retain_mut(|older| {
+            match former_values.get_mut(&(older.variant_id, older.field.clone())) {
+                Some(before) if **before == older.after => {
+                    **before = older.before.take();
+                    false
+                }
+                _ => true,
+            }
+        });
+        for diff in fields {
+            if diff.field != VARIANT && !DESCRIPTIONS.contains(&diff.field.as_str()) {
+                former_values.insert((diff.variant_id, diff.field.clone()), &mut diff.before);
+            }
+        }
+    }
 }
 
 /// Returns a deleted product as it was.
