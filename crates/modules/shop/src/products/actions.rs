@@ -57,7 +57,10 @@ impl Products {
             .unfinished_runs()
             .await
             .unwrap_or_else(|error| {
-                tracing::warn!(%error, "cannot look for unfinished actions");
+                // The change feed already reports an outage, which this would repeat every second.
+                if !error.is_transient() {
+                    tracing::warn!(%error, "cannot look for unfinished actions");
+                }
                 Vec::new()
             });
         let mut has_progress = false;
@@ -67,7 +70,7 @@ impl Products {
             match Box::pin(products.continue_run(run)).await {
                 Ok(()) => has_progress = true,
                 Err(error) if is_contention(&error) => {
-                    tracing::debug!(%error, %action, "an action is busy, probably on another server");
+                    tracing::debug!(%error, %action, "an action was canceled, or is busy on another server");
                 }
                 Err(error) => {
                     tracing::warn!(%error, %action, "cannot continue an action, and will try again");
