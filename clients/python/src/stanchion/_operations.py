@@ -110,6 +110,13 @@ class Operations(Transport):
         """Get an action and its progress (`GET /v1/actions/{id}`)."""
         return cast("types.Action", self._send(Route("GET", f"/v1/actions/{segment(id)}", "safe", "json"), options))
 
+    def cancel_action(self, id: str, **options: Unpack[RequestOptions]) -> types.Action:
+        """Cancel a bulk change or an undo (`POST /v1/actions/{id}/cancel`).
+
+        After the response, the action changes no more products. Those that it has already changed stay so until you undo it. An
+        action that has finished is returned as it is. This also works while the switch `read-only` is enabled."""
+        return cast("types.Action", self._send(Route("POST", f"/v1/actions/{segment(id)}/cancel", "safe", "json"), options))
+
     def list_action_changes(
         self, id: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.HistoryPage:
@@ -2020,6 +2027,13 @@ class AsyncOperations(AsyncTransport):
     async def get_action(self, id: str, **options: Unpack[RequestOptions]) -> types.Action:
         """Get an action and its progress (`GET /v1/actions/{id}`)."""
         return cast("types.Action", await self._send(Route("GET", f"/v1/actions/{segment(id)}", "safe", "json"), options))
+
+    async def cancel_action(self, id: str, **options: Unpack[RequestOptions]) -> types.Action:
+        """Cancel a bulk change or an undo (`POST /v1/actions/{id}/cancel`).
+
+        After the response, the action changes no more products. Those that it has already changed stay so until you undo it. An
+        action that has finished is returned as it is. This also works while the switch `read-only` is enabled."""
+        return cast("types.Action", await self._send(Route("POST", f"/v1/actions/{segment(id)}/cancel", "safe", "json"), options))
 
     async def list_action_changes(
         self, id: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]

@@ -49,7 +49,11 @@ class ActionProgress(TypedDict):
     """
     finished: bool
     """
-    Whether the action has ended.
+    Whether the action has ended, also if it was canceled.
+    """
+    canceled_by: NotRequired[str]
+    """
+    Name of the person or API key that has canceled it.
     """
 
 

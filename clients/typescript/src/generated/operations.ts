@@ -102,6 +102,16 @@ export class Operations extends Transport {
   }
 
   /**
+   * Cancel a bulk change or an undo (`POST /v1/actions/{id}/cancel`).
+   *
+   * After the response, the action changes no more products. Those that it has already changed stay so until you undo it. An action
+   * that has finished is returned as it is. This also works while the switch `read-only` is enabled.
+   */
+  cancelAction(id: string, options?: RequestOptions): Promise<schema.Action> {
+    return this.send({ method: "POST", path: `/v1/actions/${segment(id)}/cancel`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
    * List an action's changes (`GET /v1/actions/{id}/changes`).
    *
    * They are sorted by product id. `limit` counts products, and an import can change a product more than once.

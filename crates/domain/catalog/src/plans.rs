@@ -156,6 +156,7 @@ fn lookups() -> Vec<Case> {
         (&history::runs::UNFINISHED, vec![], "runs_unfinished"),
         (&history::runs::ITEMS, vec![], "action_id"),
         (&history::runs::ADVANCE, vec![], "action_id"),
+        (&history::runs::CANCEL, vec![], "action_id"),
         (&retention::FORMER_SLUGS, vec![], "former_slugs_by_product"),
         (&retention::IMAGE_LISTS, vec![], "product_id"),
         (&retention::VIEWS, vec![], "product_id"),

@@ -111,7 +111,7 @@ problem_sets! {
     ReadProblems = [ShopProblem::PRODUCT_UNREADABLE];
     /// Problems of reading the history of a price, a product or an action.
     HistoryProblems = [ProblemKind::NOT_FOUND, ProblemKind::INVALID_CURSOR];
-    /// Problems of getting an action.
+    /// Problems of getting or canceling an action.
     ActionProblems = [ProblemKind::NOT_FOUND];
     /// Problems of previewing a bulk change or an undo.
     PreviewProblems = [

@@ -125,6 +125,7 @@ fn of_history() -> Vec<Route<Arc<Shop>>> {
             .volatile()
             .repeatable(),
         Route::new(routes!(actions::start::start_action), EDIT, Writes),
+        Route::new(routes!(actions::cancel::cancel_action), EDIT, Writes).repeatable(),
     ]
 }
 

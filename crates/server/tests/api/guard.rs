@@ -15,7 +15,7 @@ use crate::revocation::{chunk, open_import};
 use crate::world::{Fetch as _, Options, RENDITION, SOON, World, id_of, problem, product};
 
 /// Starts a mitigation for ten minutes. Fields that are `null` are removed.
-async fn start(world: &World, key: &str, name: &str, fields: Value) -> Response {
+pub(crate) async fn start(world: &World, key: &str, name: &str, fields: Value) -> Response {
     let mut body = json!({"ttl_seconds": 600, "reason": "test"});
     let all = body.as_object_mut().unwrap();
     all.extend(fields.as_object().unwrap().clone());
@@ -125,6 +125,8 @@ async fn read_only_rejects_every_write_of_the_shop() {
     let writes = world.routes.iter().filter(|route| route.method != "GET");
     let writes: Vec<_> = writes
         .filter(|route| route.access.scope().is_some_and(is_of_shop))
+        // An operator who has paused a wrong bulk change must be able to end it.
+        .filter(|route| route.path != "/v1/actions/{id}/cancel")
         .collect();
     assert_eq!(writes.len(), 33);
     for (route, has_key) in writes

@@ -7,7 +7,8 @@ use stanchion_web::auth::Scope;
 use crate::world::{Fetch as _, Pending as _, World, problem, product};
 
 /// Writes that even a late repeat cannot harm.
-const REPEATABLE: [&str; 6] = [
+const REPEATABLE: [&str; 7] = [
+    "cancel_action",
     "cancel_job",
     "complete_job",
     "complete_jobs",

@@ -36,7 +36,9 @@ CREATE TABLE stanchion_catalog.runs (
     next_id uuid NOT NULL,
     total bigint NOT NULL,
     done bigint NOT NULL DEFAULT 0,
-    skipped bigint NOT NULL DEFAULT 0
+    skipped bigint NOT NULL DEFAULT 0,
+    -- Name of the author who has ended it early.
+    canceled_by text
 );
 CREATE INDEX runs_unfinished ON stanchion_catalog.runs (action_id) WHERE phase <> 'finished';
 

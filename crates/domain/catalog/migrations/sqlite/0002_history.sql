@@ -34,7 +34,9 @@ CREATE TABLE stanchion_catalog_runs (
     next_id BLOB NOT NULL,
     total INTEGER NOT NULL,
     done INTEGER NOT NULL DEFAULT 0,
-    skipped INTEGER NOT NULL DEFAULT 0
+    skipped INTEGER NOT NULL DEFAULT 0,
+    -- Name of the author who has ended it early.
+    canceled_by TEXT
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX stanchion_catalog_runs_unfinished ON stanchion_catalog_runs (action_id) WHERE phase <> 'finished';
 

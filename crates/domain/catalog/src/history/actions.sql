@@ -1,5 +1,5 @@
 -- Reads the action $1, or up to $2 actions before it. Each comes with its run and one of its changes.
-SELECT a.id, a.kind AS action_kind, a.author_id, a.author_name, a.created_at, r.task, r.phase, r.total, r.done, r.skipped,
+SELECT a.id, a.kind AS action_kind, a.author_id, a.author_name, a.created_at, r.task, r.phase, r.total, r.done, r.skipped, r.canceled_by,
     c.kind, c.product_id, c.category, c.name,
     (SELECT count(*) FROM (
         SELECT 1 FROM stanchion_catalog.changes WHERE action_id = a.id ORDER BY product_id LIMIT 10000

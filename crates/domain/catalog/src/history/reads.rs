@@ -61,7 +61,7 @@ pub struct ActionView {
 }
 
 /// The progress of a bulk change or an undo, in products.
-#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct ActionProgress {
     /// All products.
     pub total: i64,
@@ -69,8 +69,12 @@ pub struct ActionProgress {
     pub done: i64,
     /// Those that were skipped, as a whole or in some fields.
     pub skipped: i64,
-    /// Whether the action has ended.
+    /// Whether the action has ended, also if it was canceled.
     pub finished: bool,
+    /// Name of the person or API key that has canceled it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub canceled_by: Option<String>,
 }
 
 /// A recorded change with its author.
@@ -270,6 +274,7 @@ impl ActionView {
                 done: row.get("done")?,
                 skipped: row.get("skipped")?,
                 finished: phase == FINISHED,
+                canceled_by: row.get("canceled_by")?,
             }),
             None => None,
         };

@@ -62,6 +62,10 @@ pub(crate) static ADVANCE: Sql = Sql::new(
     "UPDATE stanchion_catalog.runs SET phase = $4, next_id = $5, done = done + $6, skipped = skipped + $7
     WHERE action_id = $1 AND phase = $2 AND next_id = $3 RETURNING 1",
 );
+pub(crate) static CANCEL: Sql = Sql::new(
+    NAME,
+    "UPDATE stanchion_catalog.runs SET phase = 'finished', canceled_by = $2 WHERE action_id = $1 AND phase <> 'finished'",
+);
 
 /// A bulk change or an undo, without its products.
 ///
@@ -157,11 +161,12 @@ impl Catalog {
 
     async fn check_undoable(&self, action: Uuid) -> Result<(), CatalogError> {
         match self.action(action).await {
-            Ok(action) if action.progress.is_some_and(|progress| !progress.finished) => {
-                Err(CatalogError::ActionRunning(
-                    "the action is still running: undo it when it has finished",
-                ))
-            }
+            Ok(ActionView {
+                progress: Some(progress),
+                ..
+            }) if !progress.finished => Err(CatalogError::ActionRunning(
+                "the action is still running: cancel it or wait for its end, and then undo it",
+            )),
             Err(CatalogError::NotFound) => {
                 let message = "must be the id of an action of the last 90 days";
                 Err(FieldError::new("/operation/action_id", message).into())
@@ -239,6 +244,20 @@ impl Catalog {
         found.pop().ok_or(CatalogError::NotFound)
     }
 
+    /// Ends a run early, and returns its action. A batch that is being written commits first, and later ones cannot advance the run.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] if the action is missing, or is neither a bulk change nor an undo.
+    pub async fn cancel_run(&self, id: Uuid, author: Author) -> Result<ActionView, CatalogError> {
+        let cancel = CANCEL.query(&self.store).bind(id).bind(author.name);
+        cancel.execute(&self.store).await?;
+        let action = self.action(id).await?;
+        if action.progress.is_none() {
+            return Err(CatalogError::NotFound);
+        }
+        Ok(action)
+    }
+
     /// Lists up to 1,000 unfinished runs, oldest first. One whose task only a later release knows is left to that release.
     pub async fn unfinished_runs(&self) -> Result<Vec<Run>, StoreError> {
         let runs = UNFINISHED
@@ -267,7 +286,7 @@ impl Catalog {
     /// the same transaction. Returns the run at its new position.
     ///
     /// # Errors
-    /// [`StoreError::Conflict`] if the run has already moved on.
+    /// [`StoreError::Conflict`] if the run has already moved on or was canceled.
     pub async fn advance_run(
         &self,
         tx: &mut Tx,
@@ -307,7 +326,7 @@ impl Catalog {
             .bind(skipped);
         if advance.run_in(tx, |_| Ok(())).await?.is_empty() {
             return Err(StoreError::Conflict(
-                "another server has continued the action".into(),
+                "the action was canceled, or another server has continued it".into(),
             ));
         }
         if !items.is_empty() {

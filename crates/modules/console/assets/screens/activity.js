@@ -15,7 +15,13 @@ import {
   time,
 } from "../lib/ui.js";
 import { changeTable, kindName } from "./activity/changes.js";
-import { isRunning, progressBar, skipList } from "./activity/progress.js";
+import {
+  isRunning,
+  progressBar,
+  skipList,
+  stopButton,
+  stoppedNotice,
+} from "./activity/progress.js";
 import { undoButton } from "./activity/undo.js";
 import { Tree } from "./categories/model.js";
 
@@ -84,7 +90,8 @@ function subjectsOf({ example, change_count }) {
 /** @param {Action} action */
 function progressBadge({ progress }) {
   if (!progress) return undefined;
-  const { finished, done, total, skipped } = progress;
+  const { finished, done, total, skipped, canceled_by } = progress;
+  if (canceled_by !== undefined) return badge("Stopped", "warn");
   if (!finished)
     return badge(`${number(done)} of ${number(total)} done`, "info");
   return skipped > 0 && badge(`${number(skipped)} skipped`, "warn");
@@ -171,6 +178,7 @@ async function actionPage(view, id, tree) {
     operation?.type === "delete" ||
     (change_count === 1 && example?.kind === "deleted" && !!example.product_id);
   const outcome = () => [
+    stoppedNotice(action),
     !!action.progress?.skipped && skipList(view, id),
     paged(view, {
       load: (cursor, signal) =>
@@ -200,10 +208,10 @@ async function actionPage(view, id, tree) {
           ),
       ],
       back: ["Activity", href(["activity"])],
-      actions:
-        !isRunning(action) &&
-        change_count > 0 &&
-        undoButton(view, tree, { actionId: id, isDeletion }),
+      actions: isRunning(action)
+        ? stopButton(id)
+        : change_count > 0 &&
+          undoButton(view, tree, { actionId: id, isDeletion }),
     },
     h(
       "div",

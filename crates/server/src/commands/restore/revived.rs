@@ -9,6 +9,8 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_shop::images::RenderImage;
 use stanchion_store::StoreError;
 
+const AUTHOR: &str = "stanchion restore";
+
 const REVIVED: &str = include_str!("revived.sql");
 const REVOKE_KEYS: &str =
     "UPDATE stanchion_web_keys SET revoked_at_us = ?1 WHERE revoked_at_us IS NULL";
@@ -16,6 +18,7 @@ const DELETE_PASSWORDS: &str = "UPDATE stanchion_web_people SET password_hash = 
 const FORGET_SECRET: &str = include_str!("forget_secret.sql");
 const EXPIRE_RESERVATIONS: &str = include_str!("expire_reservations.sql");
 const DELETE_SCHEDULES: &str = include_str!("delete_schedules.sql");
+const CANCEL_ACTIONS: &str = "UPDATE stanchion_catalog_runs SET phase = 'finished', canceled_by = ?1 WHERE phase <> 'finished'";
 const JOBS: &str = "SELECT id FROM stanchion_jobs_jobs WHERE kind <> ?1";
 
 /// State that a restore can end.
@@ -33,6 +36,8 @@ pub(super) enum End {
     Jobs,
     /// Delete the schedules, which would keep running even if their API keys are revoked; schedules from the configuration start again
     Schedules,
+    /// Cancel the unfinished bulk changes and undos
+    Actions,
 }
 
 /// One item, or a group of similar ones.
@@ -91,6 +96,7 @@ pub(super) fn list_and_end(
                 }
             }
             End::Schedules => file.execute_batch(DELETE_SCHEDULES)?,
+            End::Actions => _ = file.execute(CANCEL_ACTIONS, [AUTHOR])?,
         }
     }
     Ok(all)
@@ -109,7 +115,7 @@ fn end_mitigation(
         server: String::new(),
         action: Action::End(name.parse().map_err(invalid)?),
         origin: Origin {
-            credential: "stanchion restore".to_owned(),
+            credential: AUTHOR.to_owned(),
             author: None,
             reason: None,
         },

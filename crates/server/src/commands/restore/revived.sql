@@ -22,7 +22,7 @@ SELECT 'jobs', kind, count(*) || ' unfinished in the queue ' || queue FROM stanc
 UNION ALL
 SELECT 'schedules', name, 'of ' || coalesce(producer, 'the configuration') || '; can repeat a run' FROM stanchion_jobs_schedules
 UNION ALL
-SELECT 'actions', a.kind, 'by ' || a.author_name || '; continues after ' || r.done || ' of ' || r.total || ' products'
+SELECT 'actions', a.kind, 'by ' || a.author_name || '; unfinished after ' || r.done || ' of ' || r.total || ' products'
 FROM stanchion_catalog_runs AS r JOIN stanchion_catalog_actions AS a ON a.id = r.action_id WHERE r.phase <> 'finished'
 UNION ALL
 SELECT 'switches', entry ->> '$.action.set[0]', iif(entry ->> '$.action.set[1]', 'enabled', 'disabled')

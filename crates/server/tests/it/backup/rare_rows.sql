@@ -31,7 +31,8 @@ UPDATE stanchion_catalog_products SET origin = '{"handle":"zelt-für-zwei"}' WHE
 INSERT INTO stanchion_catalog_synonyms (id, version, phrases) VALUES (1, 2, '[["Mütze","Haube"]]');
 INSERT INTO stanchion_catalog_search_misses (q, dropped_words, count, last_counted_at_us)
 VALUES ('grünes zelt', '["grunes"]', 3, unixepoch() * 1000000);
-INSERT INTO stanchion_catalog_runs (action_id, task, phase, next_id, total, done, skipped)
-SELECT max(id), '{"operation":{"type":"delete"},"can_write_off":false}', 'finished', zeroblob(16), 1, 1, 1 FROM stanchion_catalog_actions;
+INSERT INTO stanchion_catalog_runs (action_id, task, phase, next_id, total, done, skipped, canceled_by)
+SELECT max(id), '{"operation":{"type":"delete"},"can_write_off":false}', 'finished', zeroblob(16), 1, 1, 1, 'Zoë'
+FROM stanchion_catalog_actions;
 INSERT INTO stanchion_catalog_run_items (action_id, product_id, is_refused, skips)
 SELECT action_id, randomblob(16), 1, '[{"name":"Mütze","reason":"refused","detail":"It cannot be changed."}]' FROM stanchion_catalog_runs;

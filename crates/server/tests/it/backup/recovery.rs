@@ -14,7 +14,7 @@ use crate::process::{fail, finish, new_key, succeed};
 use crate::server::{Server, status};
 use crate::site::Site;
 
-const ENDS: &str = "keys,passwords,mitigations,reservations,jobs,schedules";
+const ENDS: &str = "keys,passwords,mitigations,reservations,jobs,schedules,actions";
 const NEW: &str = "sqlite:new.db";
 
 /// Runs SQL with the table names of PostgreSQL on either database.
@@ -109,7 +109,7 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
     assert_contains(&check.stderr(), &format!("--end {ENDS}"));
 
     let ended = succeed(command(&["restore", "one", "--json", "--end", ENDS])).await;
-    assert_eq!(ended.matches("\"ended\":true").count(), 7);
+    assert_eq!(ended.matches("\"ended\":true").count(), 8);
     assert_contains(&succeed(command(&["people", "list"])).await, "invited");
     let key = new_key(command(&[]), super::SCOPES).await;
     let restored = serve(site.path(), NEW, &key).await;
@@ -121,6 +121,9 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
         assert_contains(&server.get(path).await.to_string(), name);
         assert_lacks(&restored.get(path).await.to_string(), name);
     }
+    let actions = restored.get("/v1/actions").await.to_string();
+    assert_contains(&actions, r#""canceled_by":"stanchion restore""#);
+    assert_lacks(&actions, r#""finished":false"#);
     let cancelled = succeed(command(&["jobs", "list", "--state", "cancelled"])).await;
     assert_contains(&cancelled, "mail.send");
     succeed(command(&["audit"])).await;

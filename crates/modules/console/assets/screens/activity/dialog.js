@@ -13,7 +13,12 @@ import { View } from "../../lib/router.js";
 import { button, loading, notice, toast } from "../../lib/ui.js";
 import { reasonOf } from "../catalog/list/parts.js";
 import { changeTable, skipTable } from "./changes.js";
-import { progressBar, skipList } from "./progress.js";
+import {
+  progressBar,
+  skipList,
+  stopButton,
+  stoppedNotice,
+} from "./progress.js";
 
 /** @typedef {Schemas["ActionPreview"]} Preview */
 /** @typedef {import("../categories/model.js").Tree} Tree */
@@ -120,8 +125,9 @@ export async function actionDialog(task, productIds, tree) {
       fill(
         content,
         progressBar(view, id, report),
-        h("footer", { class: "row end" }, close),
+        h("footer", { class: "row end" }, stopButton(id), close),
       );
+      close.focus();
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
       const isRefused =
@@ -135,8 +141,9 @@ export async function actionDialog(task, productIds, tree) {
   /** @param {Schemas["Action"]} action */
   function report(action) {
     finished = action;
-    const skipped = action.progress?.skipped;
-    if (!skipped) {
+    const skipped = action.progress?.skipped ?? 0;
+    const stopped = stoppedNotice(action);
+    if (!skipped && !stopped) {
       toast("Finished. You can undo this under Activity.");
       return element.close("submitted");
     }
@@ -146,12 +153,14 @@ export async function actionDialog(task, productIds, tree) {
       h(
         "div",
         { role: "alert" },
-        notice(
-          "warn",
-          `Finished, but changes to ${plural(skipped, "item")} were skipped.`,
-        ),
+        stopped ||
+          notice(
+            "warn",
+            `Finished, but changes to ${plural(skipped, "item")} were skipped.`,
+          ),
       ),
-      h("div", { class: "scrolling" }, skipList(view, action.id)),
+      skipped > 0 &&
+        h("div", { class: "scrolling" }, skipList(view, action.id)),
       h("footer", { class: "row end" }, close),
     );
     close.focus();

@@ -1,8 +1,8 @@
 // Follows a bulk change or an undo, which runs on the server whether or not anyone watches.
 import { api } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { number } from "../../lib/format.js";
-import { paged, region } from "../../lib/ui.js";
+import { number, plural } from "../../lib/format.js";
+import { button, notice, paged, region } from "../../lib/ui.js";
 import { skipTable } from "./changes.js";
 
 const POLL_MS = 500;
@@ -32,6 +32,20 @@ export function progressBar(view, id, onFinished) {
     paused: () => isFinished,
   });
 }
+
+/** Cancels an action. It says "Stop", because "Cancel" in a dialog means that nothing changes. @param {string} id */
+export const stopButton = (id) =>
+  button("Stop", () => api.post("/v1/actions/{id}/cancel", { path: { id } }), {
+    kind: "danger",
+  });
+
+/** @param {Schemas["Action"]} action */
+export const stoppedNotice = ({ progress }) =>
+  progress?.canceled_by !== undefined &&
+  notice(
+    "warn",
+    `${progress.canceled_by} stopped this after ${number(progress.done)} of ${plural(progress.total, "item")}. Its changes stay until you undo them.`,
+  );
 
 /** @param {View} view @param {string} id */
 export const skipList = (view, id) =>

@@ -18,7 +18,7 @@ export function attention(view) {
   return [
     (can("catalog:write") || can("stock:read")) &&
       region(view, {
-        // If the answer is unknown, each card reports its own failure.
+        // If the result is unknown, each card reports its own failure.
         load: (signal) => isShopEmpty(signal).catch(() => false),
         render: (isEmpty) => (isEmpty ? firstSteps(view) : productCards(view)),
       }),

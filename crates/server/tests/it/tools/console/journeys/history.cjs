@@ -194,4 +194,32 @@ exports.mistake = async (user) => {
   );
   await user.sees("Regular price · TENT-7-M", user.dialog);
   assert.deepEqual(await allPrices(user), { ...before, "TENT-7-M": 70_000 });
+  await user.press("Done");
+  await stopADeletion(user);
 };
+
+/** Deleting the tents takes 1,250 transactions, and `read-only` pauses it after the first few. */
+async function stopADeletion(user) {
+  const { page } = user;
+  await user.open("catalog");
+  await page.getByLabel("Select this page").check();
+  await user.press("Select all that match");
+  await user.sees("1,250 selected");
+  await user.press("Delete");
+  await Promise.all([
+    page.waitForResponse("**/v1/actions"),
+    user.press("Delete 1,250 products"),
+  ]);
+  await user.api("PUT", "/v1/mitigations/pause", {
+    switch: "read-only",
+    enabled: true,
+    ttl_seconds: 600,
+    reason: "a wrong deletion",
+  });
+  await user.press("Stop");
+  await user.sees(/Ada stopped this after [\d,]+ of 1,250 items/, user.dialog);
+  await user.audit();
+  await user.press("Done");
+  await user.link("Activity").click();
+  await user.row(/Deleted products\s*Stopped/).waitFor();
+}

@@ -1,0 +1,181 @@
+//! The entries that each write leaves in the history.
+
+use std::collections::BTreeSet;
+
+use reqwest::Method;
+use serde_json::{Value, json};
+use stanchion_web::auth::Scope;
+
+use super::Shop;
+use crate::product_saves::PHOTO;
+use crate::world::{Fetch as _, Pending as _, each, id_of, product};
+
+on_both_databases! {
+    each_write_is_recorded_with_its_author_and_its_values
+    the_history_of_a_later_release_is_tolerated
+    every_route_that_changes_the_catalog_is_recorded
+}
+
+/// The routes with the scope `catalog:write` that change no product and no category.
+const UNRECORDED: [&str; 5] = [
+    "DELETE /v1/search/misses",
+    "POST /v1/actions/preview",
+    "POST /v1/actions/{id}/cancel",
+    "PUT /v1/search/synonyms",
+    "PUT /v1/shop",
+];
+
+async fn each_write_is_recorded_with_its_author_and_its_values(shop: Shop) {
+    let id = shop.create("a", json!({"stock": {"on_hand": 3}})).await;
+    let author = format!("key:{}", id_of(&shop.get("/v1/keys/current").await));
+    let variant = shop.get("/v1/products/a").await["variants"][0].clone();
+    for _ in 0..2 {
+        shop.patch(
+            &format!("/v1/variants/{}", id_of(&variant)),
+            json!({"cost": 700}),
+        )
+        .await;
+    }
+    shop.patch("/v1/products/a", json!({"slug": null})).await;
+    shop.post("/v1/stock/a/adjustments", &json!({"delta": 1}))
+        .fetch()
+        .ok()
+        .await;
+    let path = format!("/v1/products/{}", id.as_str().unwrap());
+    assert_eq!(shop.request(Method::DELETE, &path).status().await, 204);
+
+    let page = shop.get(&format!("{path}/history?limit=3")).await;
+    let items = &page["items"];
+    assert_eq!(
+        each(items, "/kind"),
+        json!(["deleted", "updated", "updated"])
+    );
+    assert_eq!(each(items, "/author_id"), json!([author, author, author]));
+    assert_eq!(
+        items[1]["fields"],
+        json!([{"field": "slug", "before": "a", "after": "lamp-a"}])
+    );
+    assert_eq!(
+        items[2]["fields"],
+        json!([{"field": "cost", "variant_id": variant["id"], "sku": "a", "before": null, "after": 700}])
+    );
+    let cursor = page["next_cursor"].as_str().unwrap();
+    let rest = shop.get(&format!("{path}/history?cursor={cursor}")).await;
+    assert_eq!(each(&rest["items"], "/kind"), json!(["created"]));
+    assert_eq!(rest["next_cursor"], Value::Null);
+
+    for (filter, count) in [
+        (&*format!("author={author}"), 4),
+        ("author=other", 0),
+        ("hide_edits=true", 0),
+    ] {
+        let page = shop.get(&format!("/v1/actions?{filter}")).await;
+        assert_eq!(page["items"].as_array().unwrap().len(), count, "{filter}");
+    }
+    let ledger = shop.get("/v1/stock/a/movements").await;
+    let movements = ledger["items"].as_array().unwrap();
+    assert!(movements.len() >= 3, "{ledger}");
+    assert!(
+        movements
+            .iter()
+            .all(|movement| movement["author_id"] == author),
+        "{ledger}"
+    );
+    let reader = shop.world.key(&[Scope::CatalogRead]).await;
+    assert_eq!(
+        shop.world
+            .get_as(&reader, &format!("{path}/history"))
+            .status()
+            .await,
+        403
+    );
+}
+
+async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {
+    let id = shop
+        .create("a", json!({"seo_title": "Lamp", "cost": 5}))
+        .await;
+    let delete = json!({"operation": {"type": "delete"}, "product_ids": [id]});
+    let deletion = shop.run(delete.clone()).await;
+    shop.execute("UPDATE stanchion_catalog.changes SET diff = replace(replace(diff, 'seo_title', 'motto'), 'cost', 'duty')")
+        .await;
+    let restore = shop.undo(&deletion).await;
+    assert_eq!(each(&restore["skips"], "/field"), json!(["motto"]));
+
+    shop.execute(
+        "UPDATE stanchion_catalog.run_items SET skips = replace(skips, 'irreversible', 'embargo')",
+    )
+    .await;
+    let path = format!("/v1/actions/{}/skipped", id_of(&restore));
+    assert_eq!(shop.get(&path).await["items"][0]["reason"], "refused");
+
+    assert_eq!(shop.post("/v1/actions", &delete).status().await, 202);
+    shop.execute("UPDATE stanchion_catalog.runs SET task = replace(task, 'unchanged_since', 'only_in_market')")
+        .await;
+    shop.finish().await;
+    assert_eq!(shop.last_action().await["progress"]["finished"], false);
+    assert_eq!(shop.variants("/sku").await, json!(["a"]));
+}
+
+async fn every_route_that_changes_the_catalog_is_recorded(shop: Shop) {
+    let id = shop.create("a", json!({})).await;
+    let variant = shop.get("/v1/products/a").await["variants"][0].clone();
+    let new_variant = json!({"variants": [{"sku": "a2", "regular_price": 1}]});
+    let raise = json!({"operation": {"type": "add_to_price", "amount": 1}, "product_ids": [id]});
+    let mut covered = BTreeSet::from(UNRECORDED.map(str::to_owned));
+    let mut image = String::new();
+    for (route, body) in [
+        ("POST /v1/products", product("b", "active")),
+        ("POST /v1/catalog/import", product("c", "active")),
+        ("POST /v1/actions", raise),
+        ("PUT /v1/products/{product}", json!({"name": "Torch"})),
+        ("PATCH /v1/products/{product}", new_variant),
+        ("PUT /v1/variants/{id}", json!({"cost": 1})),
+        ("PATCH /v1/variants/{id}", json!({"cost": 2})),
+        ("DELETE /v1/variants/{id}", Value::Null),
+        ("POST /v1/products/{product}/images", Value::Null),
+        ("PATCH /v1/images/{id}", json!({"alt": "A torch"})),
+        ("DELETE /v1/images/{id}", Value::Null),
+        ("DELETE /v1/products/{product}", Value::Null),
+        ("PUT /v1/categories/{key}", json!({"name": "Tents"})),
+        ("PATCH /v1/categories/{key}", json!({"name": "Tarps"})),
+        ("DELETE /v1/categories/{key}", Value::Null),
+    ] {
+        let (method, path) = route.split_once(' ').expect("a route");
+        let path = path
+            .replace("{product}", "a")
+            .replace("{key}", "tents")
+            .replace("images/{id}", &format!("images/{image}"))
+            .replace("{id}", id_of(&variant));
+        let before = shop.last_action().await;
+        let mut request = shop.request(method.parse().expect("a method"), &path);
+        if path.ends_with("/images") {
+            request = request.header("content-type", "image/jpeg").body(PHOTO);
+        } else if path.ends_with("/import") {
+            request = request.body(body.to_string());
+        } else if !body.is_null() {
+            request = request.json(&body);
+        }
+        let response = request.read_text().await;
+        if path.ends_with("/images") {
+            let upload: Value = serde_json::from_str(&response).expect("JSON");
+            image = upload["image_id"].as_str().expect(&response).to_owned();
+        }
+        shop.finish().await;
+        let action = shop.last_action().await;
+        assert_ne!(action["id"], before["id"], "{route}: {response}");
+        assert_eq!(action["change_count"], 1, "{route}");
+        covered.insert(route.to_owned());
+    }
+
+    let document = shop.get("/openapi.json").await;
+    for (path, operations) in document["paths"].as_object().expect("paths") {
+        for (method, operation) in operations.as_object().expect("operations") {
+            if method != "get" && operation["security"].to_string().contains("catalog:write") {
+                let route = format!("{} {path}", method.to_uppercase());
+                assert!(covered.remove(route.as_str()), "add {route} to this test");
+            }
+        }
+    }
+    assert!(covered.is_empty(), "{covered:?}");
+}

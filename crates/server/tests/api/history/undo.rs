@@ -1,0 +1,257 @@
+//! Undoing actions and restoring products.
+
+use reqwest::Method;
+use serde_json::json;
+use stanchion_web::auth::Scope;
+
+use super::{Shop, undoing};
+use crate::world::{Fetch as _, Pending as _, each, id_of};
+
+on_both_databases! {
+    an_undo_keeps_later_changes_and_can_be_undone
+    an_import_is_one_action_and_its_undo_touches_no_quantity
+    an_undo_puts_withdrawn_products_back_on_sale
+    an_undo_waits_for_carts_and_unshipped_orders
+    deleted_products_are_restored_unless_their_skus_are_in_use
+    changes_of_variants_and_categories_are_undone
+    an_undo_respects_names_that_have_a_new_meaning
+    an_undo_ignores_the_intermediate_values_of_its_action
+}
+
+async fn an_undo_keeps_later_changes_and_can_be_undone(shop: Shop) {
+    shop.create("a", json!({})).await;
+    let path = "/v1/products/a";
+    shop.patch(
+        path,
+        json!({"name": "Wrong", "regular_price": 1, "attributes": {"color": "red"}}),
+    )
+    .await;
+    let mistake = shop.last_action().await;
+    shop.patch(path, json!({"attributes": {"watts": 9}})).await;
+    // Like a server of release 0.1, this leaves no history.
+    shop.execute("UPDATE stanchion_catalog.variants SET regular_price = 2")
+        .await;
+
+    let preview = shop.preview(&undoing(&mistake)).await;
+    let undo = shop.undo(&mistake).await;
+    assert_eq!(undo["skips"], preview["skips"]);
+    assert_eq!(each(&undo["skips"], "/field"), json!(["regular_price"]));
+    let changes = shop
+        .get(&format!("/v1/actions/{}/changes", id_of(&undo)))
+        .await;
+    assert_eq!(
+        each(&changes["items"], "/fields"),
+        each(&preview["changes"], "/fields")
+    );
+    let page = shop.get(path).await;
+    assert_eq!(page["name"], "Lamp a");
+    assert_eq!(page["attributes"], json!({"color": "moss", "watts": 9}));
+    assert_eq!(page["variants"][0]["regular_price"], 2);
+
+    assert_eq!(shop.undo(&mistake).await["change_count"], 0);
+    shop.undo(&undo).await;
+    assert_eq!(shop.get(path).await["name"], "Wrong");
+}
+
+async fn an_import_is_one_action_and_its_undo_touches_no_quantity(shop: Shop) {
+    shop.create("a", json!({})).await;
+    let file = "sku,name,price\na,Lamp,1.00\nb,Stocked,2.00\nc,Edited,3.00\nd,Untouched,4.00";
+    shop.import(file).await;
+    let import = shop.last_action().await;
+    assert_eq!(import["kind"], "import");
+    assert_eq!(import["change_count"], 4);
+    shop.import(file).await;
+    assert_eq!(shop.last_action().await, import);
+
+    shop.post("/v1/stock/b/adjustments", &json!({"delta": 5}))
+        .fetch()
+        .ok()
+        .await;
+    shop.patch("/v1/products/edited", json!({"cost": 1})).await;
+    let undo = shop.undo(&import).await;
+    assert_eq!(
+        each(&undo["skips"], "/reason"),
+        json!(["has_stock", "changed"])
+    );
+    assert_eq!(
+        shop.variants("/regular_price").await,
+        json!([4999, 200, 300])
+    );
+    assert_eq!(shop.get("/v1/stock/b").await["on_hand"], 5);
+}
+
+async fn an_undo_puts_withdrawn_products_back_on_sale(shop: Shop) {
+    let file =
+        "Handle,Title,Option1 Name,Option1 Value,SKU,Price,Status\ntee,Tee,Size,S,S,9,active";
+    shop.import(&format!("{file}\ntee,,,M,M,9,\nmug,Mug,,,MUG,9,active"))
+        .await;
+    let creation = shop.last_action().await;
+    let path = "/v1/catalog/import?complete=true&withdraw=true";
+    let report = shop
+        .request(Method::POST, path)
+        .body(file)
+        .read_text()
+        .await;
+    assert_eq!(shop.last_action().await["change_count"], 2, "{report}");
+    assert_eq!(shop.world.get("/v1/products/mug").status().await, 404);
+
+    shop.undo(&shop.last_action().await).await;
+    assert_eq!(shop.world.get("/v1/products/mug").status().await, 200);
+    assert_eq!(shop.variants("/enabled").await, json!([true, true, true]));
+    assert_eq!(shop.undo(&creation).await["skips"], json!([]));
+    assert_eq!(shop.variants("/sku").await, json!([]));
+}
+
+async fn an_undo_waits_for_carts_and_unshipped_orders(shop: Shop) {
+    shop.create("card", json!({"track_stock": false})).await;
+    let creation = shop.last_action().await;
+    shop.create("a", json!({"stock": {"on_hand": 3}})).await;
+    shop.patch("/v1/products/a", json!({"sku": "b"})).await;
+    let renaming = shop.last_action().await;
+    let lines = json!({"lines": [{"sku": "b", "quantity": 1}, {"sku": "card", "quantity": 1}]});
+    let cart = shop
+        .post("/v1/reservations", &lines)
+        .fetch()
+        .created()
+        .await;
+    assert_eq!(
+        shop.undo(&renaming).await["skips"][0]["detail"],
+        "b is in a customer's cart. Try again later."
+    );
+
+    let confirm = format!("/v1/reservations/{}/confirm", id_of(&cart));
+    shop.post(&confirm, &json!({})).fetch().ok().await;
+    assert_eq!(
+        shop.undo(&creation).await["skips"][0]["detail"],
+        "An order of card has not been shipped yet."
+    );
+    assert_eq!(shop.undo(&renaming).await["skips"], json!([]));
+    assert_eq!(shop.get("/v1/stock/a").await["confirmed"], 1);
+}
+
+async fn deleted_products_are_restored_unless_their_skus_are_in_use(shop: Shop) {
+    // The component comes first, so it can be deleted only in the second pass.
+    let ids = [
+        shop.create("a", json!({"stock": {"on_hand": 3}})).await,
+        shop.create("kit", json!({"components": [{"sku": "a", "quantity": 2}]}))
+            .await,
+        shop.create("taken", json!({})).await,
+    ];
+    let mut body = json!({"operation": {"type": "delete"}, "product_ids": [ids[0]]});
+    let editor = shop.world.key(&[Scope::CatalogWrite]).await;
+    let preview = shop
+        .world
+        .post_as(&editor, "/v1/actions/preview")
+        .json(&body)
+        .fetch()
+        .ok()
+        .await;
+    assert_eq!(each(&preview["skips"], "/reason"), json!(["has_stock"]));
+    body["product_ids"] = json!(ids);
+    let deletion = shop.run(body).await;
+    assert_eq!(deletion["progress"]["skipped"], 0);
+    assert_eq!(shop.variants("/sku").await, json!([]));
+    assert_eq!(shop.world.get("/v1/products/kit").status().await, 404);
+    shop.create("taken", json!({})).await;
+    shop.patch("/v1/products/taken", json!({"slug": "a"})).await;
+
+    let restore = shop.undo(&deletion).await;
+    assert_eq!(each(&restore["skips"], "/reason"), json!(["sku_taken"]));
+    assert_eq!(shop.get("/v1/products/lamp-a").await["id"], ids[0]);
+    assert_eq!(
+        shop.world.get("/v1/products/kit").fetch().ok().await["id"],
+        ids[1]
+    );
+    assert_eq!(shop.get("/v1/stock/a").await["on_hand"], 0);
+    shop.undo(&restore).await;
+    assert_eq!(shop.variants("/sku").await, json!(["taken"]));
+}
+
+async fn changes_of_variants_and_categories_are_undone(shop: Shop) {
+    shop.create("a", json!({"stock": {"on_hand": 3}})).await;
+    shop.patch(
+        "/v1/products/a",
+        json!({"variants": [{"sku": "b", "regular_price": 1}]}),
+    )
+    .await;
+    let ids = shop.variants("/id").await;
+    let variants = json!([{"id": ids[0], "sku": "renamed"}, {"sku": "c", "regular_price": 1}]);
+    shop.patch(
+        "/v1/products/a",
+        json!({"variants": variants, "remove_variants": [ids[1]]}),
+    )
+    .await;
+    shop.undo(&shop.last_action().await).await;
+    assert_eq!(shop.variants("/id").await, ids);
+    assert_eq!(shop.get("/v1/stock/a").await["on_hand"], 3);
+
+    let path = "/v1/categories/tents";
+    shop.request(Method::PUT, path)
+        .json(&json!({"name": "Tents"}))
+        .fetch()
+        .created()
+        .await;
+    let creation = shop.last_action().await;
+    shop.patch(path, json!({"seo_title": "Camping"})).await;
+    let edit = shop.last_action().await;
+    assert_eq!(shop.request(Method::DELETE, path).status().await, 204);
+    shop.undo(&shop.last_action().await).await;
+    assert_eq!(shop.get(path).await["seo_title"], "Camping");
+    assert_eq!(
+        each(&shop.undo(&creation).await["skips"], "/reason"),
+        json!(["changed"])
+    );
+    shop.undo(&edit).await;
+    shop.undo(&creation).await;
+    assert_eq!(shop.request(Method::GET, path).status().await, 404);
+}
+
+async fn an_undo_respects_names_that_have_a_new_meaning(shop: Shop) {
+    shop.create("a", json!({})).await;
+    shop.create("kit", json!({"components": [{"sku": "a", "quantity": 2}]}))
+        .await;
+    let renamed = json!({"id": shop.variants("/id").await[0], "sku": "b", "regular_price": 1});
+    shop.patch(
+        "/v1/products/a",
+        json!({"slug": "b", "variants": [renamed]}),
+    )
+    .await;
+    let mistake = shop.last_action().await;
+    shop.create("a", json!({})).await;
+    let undo = shop.undo(&mistake).await;
+    assert_eq!(each(&undo["skips"], "/field"), json!(["slug", "sku", null]));
+    assert_eq!(
+        shop.variants("/regular_price").await,
+        json!([4999, 4999, 4999])
+    );
+    let kit = shop.get("/v1/products/kit").await;
+    assert_eq!(kit["variants"][0]["components"][0]["sku"], "b");
+
+    let sized = |sku: &str| json!({"variants": [{"sku": sku, "regular_price": 1, "options": {"Size": sku}}]});
+    shop.patch("/v1/products/a", sized("a")).await;
+    let first_size = shop.last_action().await;
+    shop.patch("/v1/products/a", sized("c")).await;
+    assert_eq!(shop.undo(&first_size).await["change_count"], 0);
+}
+
+async fn an_undo_ignores_the_intermediate_values_of_its_action(shop: Shop) {
+    shop.create("a", json!({})).await;
+    let path = "/v1/products/a";
+    for (name, price) in [("Torch", 600), ("Wrong", 10)] {
+        shop.patch(path, json!({"name": name, "regular_price": price}))
+            .await;
+    }
+    // Like an import that has the product in two of its batches.
+    shop.execute(
+        "UPDATE stanchion_catalog.changes SET action_id = (SELECT id FROM stanchion_catalog.actions ORDER BY id DESC LIMIT 1)
+        WHERE kind = 'updated'",
+    ).await;
+    let import = shop.last_action().await;
+    shop.patch(path, json!({"regular_price": 600})).await;
+    for _ in 0..2 {
+        let undo = shop.undo(&import).await;
+        assert_eq!(each(&undo["skips"], "/field"), json!(["regular_price"]));
+        assert_eq!(shop.get(path).await["name"], "Lamp a");
+        assert_eq!(shop.variants("/regular_price").await, json!([600]));
+    }
+}
