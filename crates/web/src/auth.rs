@@ -15,6 +15,7 @@ use axum::http::{HeaderMap, HeaderValue};
 use stanchion_kernel::Clock;
 
 use crate::background::Background;
+use crate::client_addr::is_forwarded;
 use crate::config::AuthConfig;
 use crate::keys::Keys;
 use crate::limits::ClientLimits;
@@ -111,7 +112,8 @@ impl Authenticator {
         client: IpAddr,
         limits: Option<ClientLimits<'_>>,
     ) -> (Caller, Option<Problem>) {
-        if access == Access::Open {
+        let is_direct = matches!(access, Access::KeyIfForwarded(_)) && !is_forwarded(headers);
+        if access == Access::Open || is_direct {
             return (Caller::anonymous(client), None);
         }
         let anonymous_allowed = self.anonymous_read && matches!(access, Access::AnonymousRead(_));
@@ -192,7 +194,7 @@ impl Authenticator {
                 self.keys.verify_operator(key.id, &key.secret).await?
             }
             Access::AnonymousRead(_) => self.keys.verify_read(key.id, &key.secret).await?,
-            Access::Open | Access::Either(..) | Access::Key(_) => {
+            Access::Open | Access::Either(..) | Access::Key(_) | Access::KeyIfForwarded(_) => {
                 self.keys.verify(key.id, &key.secret).await?
             }
         };

@@ -18,7 +18,8 @@ section! {
         /// Address of the API; port 0 picks a free port.
         listen: SocketAddr = SocketAddr::from(([127, 0, 0, 1], 8080)), Address;
         /// Address of a separate listener for `/metrics`, `/healthz` and `/readyz`, which needs no credentials. If unset, the API serves
-        /// `/metrics`, and requires an API key with the scope `metrics:read`, unless `listen` is a loopback address.
+        /// `/metrics`, and requires an API key with the scope `metrics:read`, unless `listen` is a loopback address and the request has
+        /// no forwarding header.
         metrics_listen: Option<SocketAddr> = None, Address;
         /// PEM file with the certificate chain. If unset, the server uses plain HTTP.
         tls_certificate: Option<PathBuf> = None, Path;
@@ -105,7 +106,7 @@ impl HttpConfig {
         self.tls_certificate.is_some()
     }
 
-    /// Whether other machines can reach the API.
+    /// Whether other machines can reach the API without a proxy on this one.
     pub(crate) fn is_public(&self) -> bool {
         !self.listen.ip().to_canonical().is_loopback()
     }

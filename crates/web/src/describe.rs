@@ -88,7 +88,9 @@ fn security(access: Access) -> Vec<SecurityRequirement> {
     let needed = |scope: crate::auth::Scope| SecurityRequirement::new(SCHEME, [scope.as_str()]);
     match access {
         Access::Open => Vec::new(),
-        Access::AnonymousRead(scope) => vec![SecurityRequirement::default(), needed(scope)],
+        Access::AnonymousRead(scope) | Access::KeyIfForwarded(scope) => {
+            vec![SecurityRequirement::default(), needed(scope)]
+        }
         Access::AnyKey => vec![SecurityRequirement::new(SCHEME, [""; 0])],
         Access::Key(scope) => vec![needed(scope)],
         Access::Either(first, second) => vec![needed(first), needed(second)],

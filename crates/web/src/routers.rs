@@ -57,16 +57,20 @@ impl Routers {
     }
 }
 
-/// A probe with a scope, such as `/metrics`, moves to the separate listener if there is one. On loopback it needs no credentials.
-fn on_public_listener(route: Route, http: &HttpConfig) -> Option<Route> {
-    if route.info.kind != RouteKind::Probe || route.info.access == Access::Open {
-        return Some(route);
+/// A probe with a scope, such as `/metrics`, moves to the separate listener if there is one. A direct request on loopback needs no
+/// credentials.
+fn on_public_listener(mut route: Route, http: &HttpConfig) -> Option<Route> {
+    if route.info.kind == RouteKind::Probe
+        && let Some(scope) = route.info.access.scope()
+    {
+        if http.metrics_listen.is_some() {
+            return None;
+        }
+        if !http.is_public() {
+            route.info.access = Access::KeyIfForwarded(scope);
+        }
     }
-    match http.metrics_listen {
-        Some(_) => None,
-        None if http.is_public() => Some(route),
-        None => Some(without_credentials(route)),
-    }
+    Some(route)
 }
 
 fn without_credentials(mut route: Route) -> Route {

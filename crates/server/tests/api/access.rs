@@ -5,19 +5,18 @@ use std::collections::BTreeSet;
 use reqwest::{Method, StatusCode};
 use stanchion_kernel::Uuid;
 use stanchion_testkit::eventually;
-use stanchion_web::auth::{Access, ApiKey, QueueSet, Scope, ScopeSet};
+use stanchion_web::auth::{Access, ApiKey, NameSet, Scope, ScopeSet};
 use stanchion_web::keys::NewKey;
 
 use crate::world::{Fetch as _, Options, SOON, World, problem};
 
 /// Routes that need no credentials.
-const OPEN: [&str; 11] = [
+const OPEN: [&str; 10] = [
     "GET /",
     "GET /console/{*path}",
     "GET /docs",
     "GET /docs/{file}",
     "GET /healthz",
-    "GET /metrics",
     "GET /openapi.json",
     "GET /problems/{name}",
     "GET /readyz",
@@ -71,6 +70,8 @@ async fn only_the_allowed_routes_need_no_credentials() {
     assert_eq!(open, expected);
     let anonymous = with(|access| matches!(access, Access::AnonymousRead(_)));
     assert_eq!(anonymous, ANONYMOUS.map(str::to_owned).into());
+    let direct = with(|access| matches!(access, Access::KeyIfForwarded(_)));
+    assert_eq!(direct, ["GET /metrics".to_owned()].into());
     let without_scope = with(|access| access == Access::AnyKey);
     let own = [
         "DELETE /v1/session",
@@ -100,7 +101,11 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
     {
         let name = format!("{} {}", route.method, route.path);
         let method: Method = route.method.parse().unwrap();
-        let request = || world.request(method.clone(), &concrete(&route.path));
+        let request = || {
+            world
+                .request(method.clone(), &concrete(&route.path))
+                .header("via", "1.1 proxy")
+        };
         let none = request().fetch().await;
         assert_eq!(none.status(), StatusCode::UNAUTHORIZED, "{name}");
         assert_eq!(
@@ -141,7 +146,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 131, "check the access of the new route");
+    assert_eq!(checked, 132, "check the access of the new route");
 }
 
 #[tokio::test]
@@ -217,6 +222,25 @@ async fn metrics_require_a_key_on_a_public_address() {
         let request = world.get_as(&key, "/metrics");
         assert_eq!(request.status().await, expected, "{scope}");
     }
+}
+
+#[tokio::test]
+async fn metrics_on_loopback_require_a_key_only_through_a_proxy() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::MetricsRead]).await;
+    for (name, value) in [
+        ("x-forwarded-for", "127.0.0.1"),
+        ("x-forwarded-proto", "https"),
+        ("x-real-ip", "203.0.113.7"),
+        ("forwarded", "for=203.0.113.7"),
+        ("via", "1.1 proxy"),
+    ] {
+        let anonymous = world.get("/metrics").header(name, value);
+        assert_eq!(anonymous.status().await, 401, "{name}");
+        let with_key = world.get_as(&key, "/metrics").header(name, value);
+        assert_eq!(with_key.status().await, 200, "{name}");
+    }
+    assert_eq!(world.get("/metrics").status().await, 200);
 }
 
 on_both_databases! { a_revoked_key_is_rejected_immediately }

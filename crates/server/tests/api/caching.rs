@@ -318,6 +318,10 @@ async fn nginx_shares_only_public_responses_and_serves_them_during_an_outage() {
         let page = request.read_json().await;
         assert_eq!(page["items"].as_array().unwrap().len(), count);
     }
+    for path in ["/metrics", "/metrics?a", "//metrics", "/%6detrics"] {
+        let metrics = client.get(format!("http://127.0.0.1:{port}{path}"));
+        assert_eq!(metrics.status().await, 404, "{path}");
+    }
     wait_for("REVALIDATED", origins[1], "gzip").await;
     world.stop.cancel();
     world.served.take().unwrap().await.unwrap();

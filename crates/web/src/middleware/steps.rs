@@ -48,14 +48,18 @@ impl Middleware {
         (caller, refusal)
     }
 
-    /// Takes the tokens of a request. An operator with valid credentials is never limited.
+    /// Takes the tokens of a request. An operator with valid credentials is never limited, and neither is a scrape on loopback.
     pub(super) async fn check_rate_limits(
         &self,
         caller: &Caller,
         is_refused: bool,
         cost: u64,
     ) -> LimitResult {
-        if self.route.info.access == Access::Operator && !is_refused {
+        let is_exempt = matches!(
+            self.route.info.access,
+            Access::Operator | Access::KeyIfForwarded(_)
+        );
+        if is_exempt && !is_refused {
             return LimitResult::Allowed(LimitHeaders::default());
         }
         let limiter = &self.shared.services.limiter;
