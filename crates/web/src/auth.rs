@@ -25,7 +25,7 @@ use guesses::Guesses;
 use token::Tokens;
 
 pub use crate::caller::{Caller, Identity};
-pub use crate::queue_set::{InvalidQueues, QueueSet};
+pub use crate::name_set::{InvalidNames, NameSet};
 pub use crate::scope::{Scope, ScopeSet, UnknownScope};
 pub use access::Access;
 pub use api_key::{ApiKey, NotAKey};
@@ -207,6 +207,7 @@ impl Authenticator {
             identity: Identity::of(&record),
             scopes: ScopeSet::known(record.scopes.iter().map(String::as_str)),
             queues: record.queues.clone(),
+            limits: record.limits.clone(),
             record: Some(record),
             ..Caller::anonymous(client)
         }))

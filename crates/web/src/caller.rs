@@ -10,8 +10,8 @@ use stanchion_guard::ClientId;
 use stanchion_kernel::{Author, Uuid};
 
 use crate::keys::{KeyCreator, KeyRecord};
+use crate::name_set::NameSet;
 use crate::problem::{Problem, ProblemKind};
-use crate::queue_set::QueueSet;
 use crate::scope::ScopeSet;
 
 /// Sender of a request.
@@ -22,7 +22,9 @@ pub struct Caller {
     /// Scopes of the credentials.
     pub scopes: ScopeSet,
     /// Queues of the credentials.
-    pub queues: QueueSet,
+    pub queues: NameSet,
+    /// Rate limits of the credentials.
+    pub limits: NameSet,
     /// Client address, as reported by trusted proxies.
     pub client: IpAddr,
     /// The API key or session of the credentials.
@@ -66,7 +68,8 @@ impl Caller {
         Self {
             identity: Identity::Anonymous,
             scopes: ScopeSet::default(),
-            queues: QueueSet::default(),
+            queues: NameSet::default(),
+            limits: NameSet::default(),
             client,
             record: None,
             id: ClientId::default(),
@@ -108,6 +111,21 @@ impl Caller {
                 "the credentials have no access to the queue `{queue}`"
             ))
             .with("queue", queue.to_owned()))
+    }
+
+    /// Checks that the credentials include a rate limit that the request names.
+    ///
+    /// # Errors
+    /// `forbidden`, with the name in `limit`.
+    pub fn require_limit(&self, limit: &str) -> Result<(), Problem> {
+        if self.limits.allows(limit) {
+            return Ok(());
+        }
+        Err(Problem::new(ProblemKind::FORBIDDEN)
+            .detail(format!(
+                "the credentials have no access to the limit `{limit}`"
+            ))
+            .with("limit", limit.to_owned()))
     }
 
     /// Checks that the credentials are not limited to some queues, for data that cannot be filtered by queue.

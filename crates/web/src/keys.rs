@@ -16,7 +16,7 @@ use stanchion_store::feed::{Change, Consumer, Follower, Kind, Page, Start, appen
 use stanchion_store::{Migration, Migrations, Store, StoreError, Tx};
 use subtle::ConstantTimeEq as _;
 
-use crate::queue_set::QueueSet;
+use crate::name_set::NameSet;
 use crate::scope::Scope;
 use cache::Cache;
 
@@ -39,6 +39,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "keys_by_person",
             sql: include_str!("../migrations/sqlite/0003_keys_by_person.sql"),
         },
+        Migration {
+            version: 4,
+            name: "key_restrictions",
+            sql: include_str!("../migrations/sqlite/0004_key_restrictions.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -55,6 +60,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 3,
             name: "keys_by_person",
             sql: include_str!("../migrations/postgres/0003_keys_by_person.sql"),
+        },
+        Migration {
+            version: 4,
+            name: "key_restrictions",
+            sql: include_str!("../migrations/postgres/0004_key_restrictions.sql"),
         },
     ],
 };
@@ -95,7 +105,9 @@ pub struct KeyRecord {
     /// Scopes.
     pub scopes: Vec<String>,
     /// Queues that the scopes apply to.
-    pub queues: QueueSet,
+    pub queues: NameSet,
+    /// Rate limits that the scopes apply to.
+    pub limits: NameSet,
     /// Time of creation.
     pub created_at: Timestamp,
     /// Time of expiry; `None` for no expiry.
@@ -137,7 +149,9 @@ pub struct NewKey {
     /// Scopes.
     pub scopes: Vec<String>,
     /// Queues that the scopes apply to.
-    pub queues: QueueSet,
+    pub queues: NameSet,
+    /// Rate limits that the scopes apply to.
+    pub limits: NameSet,
     /// Lifetime; `None` for no expiry. A key expires no later than the key that created it.
     pub expires_in: Option<Duration>,
     /// Creator; `None` for the command line.
@@ -149,7 +163,7 @@ pub struct NewKey {
 #[non_exhaustive]
 pub enum CreateKeyError {
     /// The creator is no longer valid.
-    #[error("the creator of this key has been revoked or removed, or has expired")]
+    #[error("the creator of this key has been revoked or has expired")]
     InvalidCreator,
     /// Errors of the database, also for a name with an invalid length.
     #[error(transparent)]
@@ -284,25 +298,18 @@ impl Keys {
         self.verify_in_outage(id, secret, OPERATOR_VALIDITY)
     }
 
-    /// Creates a key. It is temporary if its creator is.
+    /// Creates a key for the command line or the server itself. Requests use [`People::create_key`](crate::people::People::create_key),
+    /// which checks the caller.
     ///
     /// # Errors
     /// Errors of the database, and [`CreateKeyError::InvalidCreator`] if the creator was revoked or has expired.
     pub async fn create(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
-        let is_temporary = match new.created_by {
-            Some(KeyCreator::Key(id)) => {
-                let creator = rows::find_live(&self.store, id).await?;
-                creator.is_some_and(|(key, _)| self.is_temporary(&key))
-            }
-            Some(KeyCreator::Person(id)) => rows::is_temporary_person(&self.store, id).await?,
-            Some(KeyCreator::Token(_)) | None => false,
-        };
-        self.insert(new, is_temporary).await
+        self.commit_key(self.store.begin().await?, new, false).await
     }
 
     /// Creates a key that only this value and its clones accept. It is useless on other servers, after a restart and in a backup.
     pub async fn create_temporary(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
-        self.insert(new, true).await
+        self.commit_key(self.store.begin().await?, new, true).await
     }
 
     /// Whether only this process accepts a key or a session.
@@ -319,10 +326,15 @@ impl Keys {
         secret
     }
 
-    async fn insert(&self, new: NewKey, is_temporary: bool) -> Result<CreatedKey, CreateKeyError> {
+    /// Inserts a key, and commits the transaction.
+    pub(crate) async fn commit_key(
+        &self,
+        mut tx: Tx,
+        new: NewKey,
+        is_temporary: bool,
+    ) -> Result<CreatedKey, CreateKeyError> {
         let secret = self.new_secret(is_temporary);
         let id = self.ids.next();
-        let mut tx = self.store.begin().await?;
         let record = rows::insert(&mut tx, id, self.hash(&secret), new).await?;
         let record = record.ok_or(CreateKeyError::InvalidCreator)?;
         append(&mut tx, vec![change(id, Kind::Created)]).await?;

@@ -4,6 +4,10 @@
 //! slip past a reset. Such writes are rare and short, so each one locks the whole table of people, and checks its rules under that lock.
 //! Reads never wait for it. Passwords are hashed beforehand, by the caller.
 //!
+//! An API key outlives its creator, because checkout may depend on it. But when that person is removed, or gets another role or password,
+//! the key and its descendants become *orphaned*: they can no longer manage people or keys, or a removed owner would invite himself again.
+//! Keys are created under the same lock, so a stolen session cannot create one just after the password has changed.
+//!
 //! The demo prints a temporary API key, which must not lead to lasting access. So a link that is created with it is temporary too, and so
 //! are the password, the sessions and the API keys that follow from that link.
 
@@ -17,7 +21,7 @@ use stanchion_store::query::Query;
 use stanchion_store::{Store, StoreError, Tx};
 
 use crate::caller::{Caller, Identity};
-use crate::keys::Keys;
+use crate::keys::{CreateKeyError, CreatedKey, Keys, NewKey};
 use crate::secret::Secret;
 
 pub use crate::role::Role;
@@ -29,6 +33,8 @@ const LINK_LIFETIME: Duration = Duration::from_hours(24);
 const IDLE_TIMEOUT: Duration = Duration::from_hours(2);
 /// Time after which a session ends in any case.
 const SESSION_LIFETIME: Duration = Duration::from_hours(12);
+/// Time after entering a password in which a session can change people and create API keys.
+const RECENT_PASSWORD: Duration = Duration::from_mins(10);
 /// Number of sessions that a person can have. Expired ones count too, so the table needs no cleanup.
 const MAX_SESSIONS: u32 = 10;
 
@@ -110,7 +116,7 @@ impl People {
         self.commit_link(tx, person, by).await
     }
 
-    /// Changes a person's name or role. A new role ends their sessions and links.
+    /// Changes a person's name or role. A new role ends their sessions and links, and orphans their API keys.
     pub async fn update(
         &self,
         id: Uuid,
@@ -137,7 +143,7 @@ impl People {
         self.get(id).await
     }
 
-    /// Removes a person, and ends their sessions and links. Their API keys stay valid, because the shop may depend on them.
+    /// Removes a person, and ends their sessions and links. Their API keys are orphaned, but stay valid.
     pub async fn remove(&self, id: Uuid, by: Option<&Caller>) -> Result<(), PeopleError> {
         let (mut tx, person) = self.begin_change(id, by).await?;
         require_other_owner(&mut tx, &person).await?;
@@ -146,7 +152,32 @@ impl People {
         Ok(self.keys.commit_revocation(tx, &ended).await?)
     }
 
-    /// Starts a session for a person whose password the caller has verified. A `new_hash` replaces that password.
+    /// Creates an API key for a caller who may manage keys. It is temporary if the caller's credentials are.
+    pub async fn create_key(&self, new: NewKey, by: &Caller) -> Result<CreatedKey, PeopleError> {
+        let tx = self.begin_as(Some(by)).await?;
+        let is_temporary = self.is_temporary(Some(by));
+        let created = self.keys.commit_key(tx, new, is_temporary).await;
+        created.map_err(|error| match error {
+            CreateKeyError::InvalidCreator => PeopleError::Unauthenticated,
+            CreateKeyError::Store(error) => error.into(),
+        })
+    }
+
+    /// Checks that a caller may revoke API keys. That is urgent and grants nothing, so it needs neither the lock nor a recent password.
+    pub async fn check_revoker(&self, by: &Caller) -> Result<(), PeopleError> {
+        if let Identity::Key(id) = by.identity
+            && !rows::if_orphaned(id)
+                .read(&self.store, |_| Ok(()))
+                .await?
+                .is_empty()
+        {
+            return Err(PeopleError::OrphanedKey);
+        }
+        Ok(())
+    }
+
+    /// Starts a session for a person whose password the caller has verified. A `new_hash` replaces that password. The session whose
+    /// cookie is `replaced` ends.
     ///
     /// # Errors
     /// [`PeopleError::Unauthenticated`] if the password has changed since `verified` was read.
@@ -154,6 +185,7 @@ impl People {
         &self,
         verified: &Person,
         new_hash: Option<String>,
+        replaced: Option<&Secret>,
     ) -> Result<Session, PeopleError> {
         let mut tx = rows::lock(&self.store).await?;
         let mut found = rows::by_id(verified.id)
@@ -165,16 +197,22 @@ impl People {
                 person.has_password() && person.password_hash == verified.password_hash
             })
             .ok_or(PeopleError::Unauthenticated)?;
-        self.commit_session(tx, person, new_hash).await
+        self.commit_session(tx, person, new_hash, replaced).await
     }
 
-    /// Uses up a link to set a password, and starts a session.
-    pub async fn use_link(&self, token: &Secret, new_hash: String) -> Result<Session, PeopleError> {
+    /// Uses up a link to set a password, and starts a session. The session whose cookie is `replaced` ends.
+    pub async fn use_link(
+        &self,
+        token: &Secret,
+        new_hash: String,
+        replaced: Option<&Secret>,
+    ) -> Result<Session, PeopleError> {
         let mut tx = rows::lock(&self.store).await?;
         let find = rows::by_link(self.keys.hash(&token.0));
         let mut found = find.run_in(&mut tx, rows::person).await?;
         let person = found.pop().ok_or(PeopleError::InvalidLink)?;
-        self.commit_session(tx, person, Some(new_hash)).await
+        self.commit_session(tx, person, Some(new_hash), replaced)
+            .await
     }
 
     /// Restarts the idle timeout of a session that has not expired.
@@ -210,10 +248,20 @@ impl People {
     /// Takes the lock, and checks the caller again. A cache may accept a removed owner for another second, which is enough to invite a friend.
     async fn begin_as(&self, by: Option<&Caller>) -> Result<Tx, PeopleError> {
         let mut tx = rows::lock(&self.store).await?;
-        if let Some(credential) = by.and_then(|caller| caller.record.as_ref())
-            && !rows::is_unrevoked(&mut tx, credential.id).await?
-        {
+        let Some(credential) = by.and_then(|caller| caller.record.as_ref()) else {
+            return Ok(tx);
+        };
+        let id = credential.id;
+        if !rows::is_unrevoked(&mut tx, id).await? {
             return Err(PeopleError::Unauthenticated);
+        }
+        if credential.session_of.is_some() {
+            // Every session begins with a password, so its age is that of the password's last proof.
+            if !rows::is_recent_session(&mut tx, id, RECENT_PASSWORD).await? {
+                return Err(PeopleError::ReauthenticationRequired);
+            }
+        } else if rows::exists(&mut tx, rows::if_orphaned(id)).await? {
+            return Err(PeopleError::OrphanedKey);
         }
         Ok(tx)
     }
@@ -270,14 +318,22 @@ impl People {
         mut tx: Tx,
         mut person: Person,
         new_hash: Option<String>,
+        replaced: Option<&Secret>,
     ) -> Result<Session, PeopleError> {
-        let ended = if new_hash.is_some() {
+        // The browser overwrites its cookie, so only someone who has copied the old one could still use that session.
+        let mut ended = match replaced {
+            Some(cookie) => {
+                rows::delete_session_by_hash(&mut tx, self.keys.hash(&cookie.0)).await?
+            }
+            None => Vec::new(),
+        };
+        if new_hash.is_some() {
             person.password_hash = new_hash;
             rows::update(&mut tx, &person).await?;
-            rows::end_access(&mut tx, person.id).await?
+            ended.extend(rows::end_access(&mut tx, person.id).await?);
         } else {
-            rows::trim_sessions(&mut tx, person.id, MAX_SESSIONS - 1).await?
-        };
+            ended.extend(rows::trim_sessions(&mut tx, person.id, MAX_SESSIONS - 1).await?);
+        }
         // An id from `Ids` could be guessed from the time, and from other ids of this server.
         let id = Uuid::from_bytes(self.store.entropy().bytes());
         let secret = Secret(self.keys.new_secret(person.process_tag.is_some()));
@@ -288,7 +344,7 @@ impl People {
     }
 }
 
-/// Checks that a caller would gain nothing from an account with this role: no scope, no queue and no time.
+/// Checks that a caller would gain nothing from an account with this role: no scope, no queue, no rate limit and no time.
 fn require_role(by: Option<&Caller>, role: Role) -> Result<(), PeopleError> {
     let Some(caller) = by else {
         return Ok(());
@@ -300,10 +356,9 @@ fn require_role(by: Option<&Caller>, role: Role) -> Result<(), PeopleError> {
     {
         return Err(PeopleError::MissingScope(*scope));
     }
-    let is_unlimited_key = caller
-        .record
-        .as_ref()
-        .is_some_and(|key| key.expires_at.is_none() && key.queues.names().is_none());
+    let is_unlimited_key = caller.record.as_ref().is_some_and(|key| {
+        key.expires_at.is_none() && !key.queues.is_restricted() && !key.limits.is_restricted()
+    });
     if is_unlimited_key || caller.session().is_some() {
         Ok(())
     } else {

@@ -11,6 +11,8 @@ pub struct OpsProblem;
 
 problem_kinds! {
     impl OpsProblem;
+    /// The change requires a session whose password was entered recently.
+    REAUTHENTICATION_REQUIRED = "reauthentication-required", FORBIDDEN, "Recent password required";
     /// The mitigation contradicts another one, or there are too many.
     MITIGATION_CONFLICT = "mitigation-conflict", CONFLICT, "Conflicting mitigations";
     /// The change would leave the shop without an owner.
@@ -27,7 +29,9 @@ problem_sets! {
     /// Problem of an unknown person, link or session.
     NotFoundProblems = [ProblemKind::NOT_FOUND];
     /// Problems of changing or removing a person.
-    PersonProblems = [ProblemKind::NOT_FOUND, OpsProblem::LAST_OWNER];
+    PersonProblems = [OpsProblem::REAUTHENTICATION_REQUIRED, ProblemKind::NOT_FOUND, OpsProblem::LAST_OWNER];
+    /// Problem of inviting a person or creating an API key.
+    GrantProblems = [OpsProblem::REAUTHENTICATION_REQUIRED];
     /// Problems of signing in.
     SignInProblems = [ProblemKind::UNAUTHENTICATED, ProblemKind::FORBIDDEN, ProblemKind::STORAGE_FULL];
 }
@@ -56,8 +60,11 @@ pub(crate) fn people_problem(error: PeopleError) -> Problem {
         PeopleError::NotFound | PeopleError::InvalidLink => Problem::new(ProblemKind::NOT_FOUND),
         PeopleError::LastOwner => Problem::new(OpsProblem::LAST_OWNER),
         PeopleError::MissingScope(scope) => forbidden(scope),
-        PeopleError::LimitedCaller | PeopleError::TemporaryCaller => {
+        PeopleError::LimitedCaller | PeopleError::TemporaryCaller | PeopleError::OrphanedKey => {
             Problem::new(ProblemKind::FORBIDDEN)
+        }
+        PeopleError::ReauthenticationRequired => {
+            Problem::new(OpsProblem::REAUTHENTICATION_REQUIRED)
         }
         PeopleError::Unauthenticated => invalid_credentials(),
         _ => Problem::new(ProblemKind::INTERNAL),

@@ -49,6 +49,8 @@ pub(crate) struct Attempt {
     pub(crate) new_password: Option<String>,
     /// The browser's device cookie.
     pub(crate) device: Option<Secret>,
+    /// The browser's session cookie. Its session ends if the attempt succeeds.
+    pub(crate) replaced: Option<Secret>,
 }
 
 impl SignIn {
@@ -132,7 +134,7 @@ impl SignIn {
         let changed_password = new_hash.is_some();
         let session = self
             .people
-            .sign_in(&person, new_hash)
+            .sign_in(&person, new_hash, attempt.replaced.as_ref())
             .await
             .map_err(people_problem)?;
         tracing::info!(person = id, client = %caller.client, changed_password, "signed in");
@@ -144,6 +146,7 @@ impl SignIn {
         &self,
         token: &str,
         new_password: &str,
+        replaced: Option<&Secret>,
         caller: &Caller,
     ) -> Result<Session, Problem> {
         let token =
@@ -163,7 +166,7 @@ impl SignIn {
         let hash = self.hasher.hash(new_password).await?;
         let session = self
             .people
-            .use_link(&token, hash)
+            .use_link(&token, hash, replaced)
             .await
             .map_err(people_problem)?;
         tracing::info!(person = %person.id, client = %caller.client, "password set with a link");

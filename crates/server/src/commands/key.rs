@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
 use stanchion_store::Store;
-use stanchion_web::auth::{ApiKey, QueueSet, Scope};
+use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::{KeyRecord, Keys, NewKey};
 
 use super::{Session, print, print_json, table};
@@ -41,6 +41,9 @@ enum Action {
         /// Queues to which the key is limited, separated by commas; by default the key can use all queues
         #[arg(long, value_delimiter = ',')]
         queues: Option<Vec<String>>,
+        /// Rate limits to which the key is restricted, separated by commas; by default the key can use all limits
+        #[arg(long, value_delimiter = ',')]
+        limits: Option<Vec<String>>,
         /// Lifetime, such as 90s, 15m, 12h or 30d; by default the key does not expire
         #[arg(long, value_parser = parse_lifetime)]
         expires: Option<Duration>,
@@ -85,14 +88,17 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             name,
             scopes,
             queues,
+            limits,
             expires,
         } => {
             let scopes = scopes.iter().map(Scope::to_string).collect();
-            let queues = queues.as_deref().map(QueueSet::new).transpose();
+            let queues = queues.as_deref().map(NameSet::queues).transpose();
+            let limits = limits.as_deref().map(NameSet::limits).transpose();
             let new = NewKey {
                 name,
                 scopes,
                 queues: queues.context("invalid `--queues`")?.unwrap_or_default(),
+                limits: limits.context("invalid `--limits`")?.unwrap_or_default(),
                 expires_in: expires,
                 created_by: None,
             };
@@ -205,6 +211,7 @@ pub(super) fn view(record: &KeyRecord) -> Value {
         "name": record.name,
         "scopes": record.scopes,
         "queues": record.queues.names(),
+        "limits": record.limits.names(),
         "created_at": record.created_at,
         "expires_at": record.expires_at,
         "revoked_at": record.revoked_at,
@@ -222,10 +229,14 @@ pub(super) fn row(record: &KeyRecord) -> [String; 4] {
     let creator = creator.map_or_else(String::new, |creator| format!("  created by {creator}"));
     let queues = record.queues.names();
     let queues = queues.map_or_else(String::new, |names| format!(" in {}", names.join(",")));
+    let limits = record.limits.names();
+    let limits = limits.map_or_else(String::new, |names| {
+        format!(" for the limits {}", names.join(","))
+    });
     [
         record.id.to_string(),
         record.name.clone(),
-        record.scopes.join(",") + &queues,
+        record.scopes.join(",") + &queues + &limits,
         state + &creator,
     ]
 }

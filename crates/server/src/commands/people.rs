@@ -132,7 +132,9 @@ async fn remove(
     }
     table::print(creations.into_iter().map(|item| [item.kind, item.name]))?;
     if !valid.is_empty() {
-        print("They created these API keys, which are still valid:")?;
+        print(
+            "They created these API keys, which are still valid but can no longer manage people or keys:",
+        )?;
     }
     Ok(table::print(valid.iter().map(key::row))?)
 }

@@ -13,7 +13,7 @@ use stanchion_stock::{
     Adjust, Configure, Confirm, DEFAULT_LOCATION, Line, Lines, LocationEdit, Refusal,
     ReservationFilter, Reserve, Stock, StockError, Transfer,
 };
-use stanchion_web::auth::{ApiKey, QueueSet, Scope};
+use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 
 use crate::demo::{self, Product, Status, Variant};
@@ -390,7 +390,8 @@ async fn new_key(keys: &Keys, scopes: Vec<String>) -> anyhow::Result<ApiKey> {
     let new = NewKey {
         name: "demo admin".to_owned(),
         scopes,
-        queues: QueueSet::default(),
+        queues: NameSet::default(),
+        limits: NameSet::default(),
         expires_in: None,
         created_by: None,
     };

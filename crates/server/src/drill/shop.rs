@@ -12,7 +12,7 @@ use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use bytes::Bytes;
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
-use stanchion_web::auth::{ApiKey, QueueSet, Scope};
+use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::NewKey;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
@@ -63,7 +63,8 @@ pub(super) async fn new_key(drills: &Drills, name: &str, life: Duration) -> anyh
         .create(NewKey {
             name: name.to_owned(),
             scopes,
-            queues: QueueSet::default(),
+            queues: NameSet::default(),
+            limits: NameSet::default(),
             expires_in: Some(life),
             created_by: None,
         })

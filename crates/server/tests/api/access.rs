@@ -270,7 +270,8 @@ async fn an_expired_key_is_refused() {
     let new = NewKey {
         name: "short".to_owned(),
         scopes: vec!["catalog:read".to_owned()],
-        queues: QueueSet::default(),
+        queues: NameSet::default(),
+        limits: NameSet::default(),
         expires_in: Some(std::time::Duration::from_millis(1)),
         created_by: None,
     };

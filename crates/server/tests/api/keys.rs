@@ -29,13 +29,13 @@ async fn any_key_can_read_its_own_name_and_scopes() {
     let scopes = ["stock:read", "stock:write"];
     assert_eq!(
         own.ok().await,
-        json!({"id": made["id"], "name": "warehouse", "scopes": scopes, "queues": null})
+        json!({"id": made["id"], "name": "warehouse", "scopes": scopes, "queues": null, "limits": null})
     );
 }
 
 on_both_databases! {
     the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected
-    a_key_creates_no_key_with_more_queues
+    a_key_creates_no_key_with_more_queues_or_limits
     a_new_key_expires_with_its_creator_and_shows_it
     a_revocation_lists_or_revokes_the_descendants
 }
@@ -78,26 +78,27 @@ async fn a_caller_cannot_create_a_key_with_more_scopes() {
     assert_eq!(made.status(), StatusCode::CREATED);
 }
 
-async fn a_key_creates_no_key_with_more_queues(world: World) {
+async fn a_key_creates_no_key_with_more_queues_or_limits(world: World) {
     let body = |more| crate::world::merged(json!({"name": "x", "scopes": ["ops"]}), &more);
     let admin = world.key(&[Scope::Ops]).await;
-    let two = json!(["mail", "sms"]);
-    let team = body(json!({"queues": ["sms", "mail"]}));
-    let team = make(&world, &admin, &team).created().await;
-    for (more, queues) in [
-        (json!({}), two),
-        (json!({"queues": ["sms"]}), json!(["sms"])),
-    ] {
-        let made = make(&world, secret(&team), &body(more)).created().await;
-        let own = world
-            .get_as(secret(&made), "/v1/keys/current")
-            .read_json()
-            .await;
-        assert_eq!([&made["queues"], &own["queues"]], [&queues; 2]);
+    for (field, culprit) in [("queues", "queue"), ("limits", "limit")] {
+        let team = body(json!({field: ["sms", "mail"]}));
+        let team = make(&world, &admin, &team).created().await;
+        for (more, names) in [
+            (json!({}), json!(["mail", "sms"])),
+            (json!({field: ["sms"]}), json!(["sms"])),
+        ] {
+            let made = make(&world, secret(&team), &body(more)).created().await;
+            let own = world
+                .get_as(secret(&made), "/v1/keys/current")
+                .read_json()
+                .await;
+            assert_eq!([&made[field], &own[field]], [&names; 2]);
+        }
+        let wider = body(json!({field: ["mail", "billing"]}));
+        let refused = make(&world, secret(&team), &wider).refused(403, "forbidden");
+        assert_eq!(refused.await[culprit], "billing");
     }
-    let wider = body(json!({"queues": ["mail", "billing"]}));
-    let refused = make(&world, secret(&team), &wider).refused(403, "forbidden");
-    assert_eq!(refused.await["queue"], "billing");
 }
 
 async fn a_new_key_expires_with_its_creator_and_shows_it(world: World) {
@@ -151,6 +152,9 @@ async fn errors_of_a_new_key_are_listed_by_field() {
         ("expires_in_seconds", json!(0), "/expires_in_seconds"),
         ("expires_in_seconds", json!(null), "/expires_in_seconds"),
         ("queues", json!([]), "/queues"),
+        ("limits", json!([]), "/limits"),
+        ("limits", json!(null), "/limits"),
+        ("limits", json!(["mails api"]), "/limits"),
         ("queues", json!(null), "/queues"),
         ("queues", json!(["mail", "mail.*"]), "/queues"),
         ("queues", json!(["mail billing"]), "/queues"),

@@ -2,12 +2,13 @@
 
 mod attacks;
 mod shop;
+mod takeovers;
 
 use reqwest::Method;
 use serde_json::json;
 use stanchion_store::query::Query;
 use stanchion_testkit::SqliteFile;
-use stanchion_web::auth::{ApiKey, QueueSet, Scope};
+use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::NewKey;
 
 use crate::world::{
@@ -172,6 +173,7 @@ async fn no_one_grants_more_than_they_have(shop: Shop) {
     for limited in [
         json!({"name": "expiring", "scopes": scopes, "expires_in_seconds": 600}),
         json!({"name": "team", "scopes": scopes, "queues": ["mail"]}),
+        json!({"name": "team", "scopes": scopes, "limits": ["mails"]}),
     ] {
         let created = world
             .post_as(&shop.key, "/v1/keys")
@@ -240,11 +242,12 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
         .refused(404, "not-found")
         .await;
 
-    let revoke = shop.request(&ann, Method::DELETE, &format!("/v1/keys/{}", id_of(&spare)));
-    assert_eq!(revoke.status().await, 204);
     shop.use_link(&invitation, PASSWORD)
         .refused(404, "not-found")
         .await;
+
+    let revoke = shop.request(&ann, Method::DELETE, &format!("/v1/keys/{}", id_of(&spare)));
+    assert_eq!(revoke.status().await, 204);
     let details = shop
         .request(&ann, Method::GET, &max.path)
         .fetch()
@@ -329,7 +332,8 @@ async fn a_temporary_key_leads_to_no_access_outside_its_process() {
     let new = NewKey {
         name: "demo".to_owned(),
         scopes: Scope::ALL.map(|scope| scope.to_string()).to_vec(),
-        queues: QueueSet::default(),
+        queues: NameSet::default(),
+        limits: NameSet::default(),
         expires_in: None,
         created_by: None,
     };

@@ -6,7 +6,7 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
 use stanchion_testkit::{assert_contains, hold};
-use stanchion_web::auth::{ApiKey, QueueSet, Scope};
+use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::NewKey;
 
 use crate::raw::Raw;
@@ -68,7 +68,8 @@ async fn an_expired_key_cannot_continue_an_import() {
     let new = NewKey {
         name: "short".to_owned(),
         scopes: vec![Scope::CatalogWrite.to_string()],
-        queues: QueueSet::default(),
+        queues: NameSet::default(),
+        limits: NameSet::default(),
         expires_in: Some(Duration::from_secs(1)),
         created_by: None,
     };

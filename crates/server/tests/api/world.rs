@@ -24,7 +24,7 @@ use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{
     Database, GENEROUS_TIMEOUTS, Postgres, SqliteFile, TempDir, eventually, http_builder,
 };
-use stanchion_web::auth::{ApiKey, QueueSet, Scope};
+use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 use stanchion_web::{
     AuthConfig, Drained, Draining, Guard, Host, HttpConfig, Listener, RouteInfo, RouteLimit,
@@ -229,7 +229,8 @@ impl World {
         let new = NewKey {
             name: "test".to_owned(),
             scopes: scopes.iter().map(ToString::to_string).collect(),
-            queues: QueueSet::default(),
+            queues: NameSet::default(),
+            limits: NameSet::default(),
             expires_in: None,
             created_by: None,
         };

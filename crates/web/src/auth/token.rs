@@ -6,7 +6,7 @@ use stanchion_kernel::{Clock, Timestamp};
 
 use super::jwk_set::{Algorithm, decode};
 use super::jwks::{Jwks, JwksError, KeyPending};
-use super::{QueueSet, ScopeSet};
+use super::{NameSet, ScopeSet};
 use crate::config::AuthConfig;
 use crate::json::not_null;
 
@@ -29,7 +29,7 @@ pub(crate) struct Tokens {
 pub(crate) struct Subject {
     pub(crate) name: Arc<str>,
     pub(crate) scopes: ScopeSet,
-    pub(crate) queues: QueueSet,
+    pub(crate) queues: NameSet,
 }
 
 #[derive(Deserialize)]
@@ -187,12 +187,12 @@ impl Claims {
         Timestamp::from_micros(latest as i64).min(now)
     }
 
-    fn queues(&self) -> QueueSet {
+    fn queues(&self) -> NameSet {
         self.queues
             .as_ref()
-            .map_or_else(QueueSet::default, |queues| {
+            .map_or_else(NameSet::default, |queues| {
                 let lists = queues.as_slice().iter();
-                QueueSet::only(lists.flat_map(|names| names.split_whitespace()))
+                NameSet::only(lists.flat_map(|names| names.split_whitespace()))
             })
     }
 

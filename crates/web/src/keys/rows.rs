@@ -5,7 +5,7 @@ use stanchion_store::query::{Query, Row};
 use stanchion_store::{Reserved, Store, StoreError, Tx, TxKind};
 
 use super::{KeyCreator, KeyRecord, NewKey};
-use crate::queue_set::QueueSet;
+use crate::name_set::NameSet;
 use crate::role::Role;
 
 /// Finds a valid key and its remaining lifetime.
@@ -13,7 +13,7 @@ pub(super) async fn find_live(
     store: &Store,
     id: Uuid,
 ) -> Result<Option<(KeyRecord, Option<Duration>)>, StoreError> {
-    let sql = "SELECT id, name, hash, scopes, queues, created_at, expires_at, revoked_at, creator_key, creator_subject, creator_person,
+    let sql = "SELECT id, name, hash, scopes, queues, limits, created_at, expires_at, revoked_at, creator_key, creator_subject, creator_person,
             now() AS read_at
         FROM stanchion_web.keys WHERE id = $1 AND revoked_at IS NULL AND coalesce(expires_at > now(), true)";
     let find = Query::new("key_find", sql).bind(id);
@@ -44,7 +44,8 @@ pub(super) async fn find_session(
             name: row.lossy_text("name")?,
             hash: row.get("hash")?,
             scopes: scopes.iter().map(ToString::to_string).collect(),
-            queues: QueueSet::default(),
+            queues: NameSet::default(),
+            limits: NameSet::default(),
             created_at: row.time("created_at")?,
             expires_at: Some(expires_at),
             revoked_at: None,
@@ -54,12 +55,6 @@ pub(super) async fn find_session(
         Ok((session, Some(expires_at.since(row.time("read_at")?))))
     });
     Ok(found.await?.pop())
-}
-
-pub(super) async fn is_temporary_person(store: &Store, id: Uuid) -> Result<bool, StoreError> {
-    let sql = "SELECT 1 FROM stanchion_web.people WHERE id = $1 AND process_tag IS NOT NULL";
-    let find = Query::new("person_is_temporary", sql).bind(id);
-    Ok(!find.read(store, |_| Ok(())).await?.is_empty())
 }
 
 /// Inserts a key. Returns `None` if its creator is no longer valid.
@@ -83,8 +78,9 @@ pub(super) async fn insert(
         .bind_duration(new.expires_in)
         .bind(creator)
         .bind(subject)
-        .bind(new.queues.names().map(|names| names.join(" ")))
-        .bind(person);
+        .bind(new.queues.to_stored())
+        .bind(person)
+        .bind(new.limits.to_stored());
     Ok(insert.run_in(tx, record).await?.pop())
 }
 
@@ -93,7 +89,7 @@ pub(super) async fn list(
     before: Uuid,
     limit: u32,
 ) -> Result<Vec<KeyRecord>, StoreError> {
-    let sql = "SELECT id, name, hash, scopes, queues, created_at, expires_at, revoked_at, creator_key, creator_subject, creator_person
+    let sql = "SELECT id, name, hash, scopes, queues, limits, created_at, expires_at, revoked_at, creator_key, creator_subject, creator_person
         FROM stanchion_web.keys WHERE id < $1 ORDER BY id DESC LIMIT $2";
     let list = Query::new("key_list", sql).bind(before);
     list.bind(i64::from(limit)).read(store, record).await
@@ -163,16 +159,14 @@ fn record(row: &Row<'_>) -> Result<KeyRecord, StoreError> {
     let creator_key = row.get::<Option<_>>("creator_key")?;
     let creator_subject = row.get::<Option<_>>("creator_subject")?;
     let creator_person = row.get::<Option<_>>("creator_person")?;
-    let queues = row.get::<Option<String>>("queues")?;
     Ok(KeyRecord {
         id: row.get("id")?,
         // One damaged name must not fail the list of all keys.
         name: row.lossy_text("name")?,
         hash: row.get("hash")?,
         scopes: row.words("scopes")?,
-        queues: queues.map_or_else(QueueSet::default, |names| {
-            QueueSet::only(names.split_whitespace())
-        }),
+        queues: NameSet::from_stored(row.get("queues")?),
+        limits: NameSet::from_stored(row.get("limits")?),
         created_at: row.time("created_at")?,
         expires_at: row.optional_time("expires_at")?,
         revoked_at: row.optional_time("revoked_at")?,

@@ -65,7 +65,7 @@ pub struct Session {
     pub person: Person,
 }
 
-/// Error of an operation on people.
+/// Error of an operation on people, or of a caller who manages API keys.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PeopleError {
@@ -87,11 +87,19 @@ pub enum PeopleError {
     /// The role has a scope that the caller lacks.
     #[error("managing a person with this role requires the scope `{0}`")]
     MissingScope(Scope),
-    /// An account would let the caller escape its expiry or its queues.
+    /// An account would let the caller escape its expiry, its queues or its rate limits.
     #[error(
-        "managing people requires an owner, or an API key that neither expires nor is limited to certain queues"
+        "managing people requires an owner, or an API key that neither expires nor is restricted to certain queues or limits"
     )]
     LimitedCaller,
+    /// The API key stems from a person who has since lost the authority to create it.
+    #[error(
+        "this API key can no longer manage people or keys, because it stems from a person who was removed or got another role or password; use a new key"
+    )]
+    OrphanedKey,
+    /// The session's password was entered too long ago.
+    #[error("changing people and creating API keys require a recent password; sign in again")]
+    ReauthenticationRequired,
     /// The change would outlive the caller's temporary credentials.
     #[error(
         "the demo can only change people who were invited in the demo; use `stanchion people` instead"

@@ -5,7 +5,7 @@ use std::time::Duration;
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{Database, Postgres, SqliteFile, eventually};
-use stanchion_web::auth::QueueSet;
+use stanchion_web::auth::NameSet;
 use stanchion_web::keys::{CreateKeyError, CreatedKey, KeyCreator, Keys, NewKey};
 
 /// Defines a test for each case on each database.
@@ -87,7 +87,8 @@ fn new(name: &str, expires_in: Option<Duration>, creator: Option<&CreatedKey>) -
     NewKey {
         name: name.to_owned(),
         scopes: vec!["catalog:read".to_owned(), "ops".to_owned()],
-        queues: QueueSet::default(),
+        queues: NameSet::default(),
+        limits: NameSet::default(),
         expires_in,
         created_by: creator.map(|key| KeyCreator::Key(key.record.id)),
     }

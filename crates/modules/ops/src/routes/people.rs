@@ -17,7 +17,7 @@ use utoipa::IntoParams;
 use super::keys::view::KeyView;
 use crate::Ops;
 use crate::creations::Creation;
-use crate::problems::{NotFoundProblems, PersonProblems, people_problem};
+use crate::problems::{GrantProblems, NotFoundProblems, PersonProblems, people_problem};
 use representation::{LinkView, PersonDetails, PersonInput, PersonPage, PersonPatch};
 
 pub(super) use representation::PersonView;
@@ -72,9 +72,10 @@ pub(crate) async fn get_person(
 /// The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
 ///
 /// To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
-/// neither can API keys that expire or are limited to certain queues.
+/// neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password in the last ten
+/// minutes.
 #[utoipa::path(post, path = "/v1/people", tag = "people", request_body = PersonInput,
-    responses((status = 201, description = "The invitation", body = LinkView), ContentProblems))]
+    responses((status = 201, description = "The invitation", body = LinkView), ContentProblems, GrantProblems))]
 pub(crate) async fn invite_person(
     State(ops): State<Arc<Ops>>,
     caller: Caller,
@@ -94,6 +95,7 @@ pub(crate) async fn invite_person(
 /// Change a person's name or role
 ///
 /// A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created for others.
+/// Their API keys can no longer manage people or keys.
 #[utoipa::path(patch, path = "/v1/people/{id}", tag = "people",
     request_body(content((PersonPatch = "application/merge-patch+json"), (PersonPatch = "application/json"))),
     params(("id" = Uuid, Path, description = "Id of the person")),
@@ -117,7 +119,7 @@ pub(crate) async fn update_person(
 /// Remove a person
 ///
 /// All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks that they
-/// set up keep working, and the response lists them.
+/// set up keep working, and the response lists them. Those API keys can no longer manage people or keys.
 #[utoipa::path(delete, path = "/v1/people/{id}", tag = "people",
     params(("id" = Uuid, Path, description = "Id of the person")),
     responses((status = 200, description = "The removed person", body = PersonDetails), PersonProblems))]
@@ -137,7 +139,7 @@ pub(crate) async fn delete_person(
 /// Reset a password
 ///
 /// This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
-/// `stanchion people reset-password` can reset the last owner's password.
+/// `stanchion people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or keys.
 #[utoipa::path(post, path = "/v1/people/{id}/password-link", tag = "people",
     params(("id" = Uuid, Path, description = "Id of the person")),
     responses((status = 201, description = "The link", body = LinkView), PersonProblems))]

@@ -29,7 +29,7 @@ pub(crate) struct SessionInput {
     email: String,
     /// Current password.
     password: String,
-    /// Changes the password, and ends the person's other sessions.
+    /// Changes the password, and ends the person's other sessions. Their API keys can no longer manage people or keys.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_length = 15, max_length = 128)]
     new_password: Option<String>,
@@ -58,7 +58,7 @@ pub(crate) struct SessionView {
 /// Sign in
 ///
 /// This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
-/// Wrong passwords are rate limited, and pages of other origins get 403.
+/// It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other origins get 403.
 #[utoipa::path(post, path = "/v1/session", tag = "people", request_body = SessionInput, responses(
     (status = 201, description = "The session", body = SessionView),
     ContentProblems,
@@ -81,6 +81,7 @@ pub(crate) async fn create_session(
         password,
         new_password,
         device: SecretCookie::DEVICE.read(&headers),
+        replaced: SecretCookie::SESSION.read(&headers),
     };
     let session = ops.sign_in.with_password(attempt, &caller).await?;
     Ok(respond(&ops, &headers, session))
@@ -106,9 +107,10 @@ pub(crate) async fn set_password(
         token,
         new_password,
     } = input.0;
+    let replaced = SecretCookie::SESSION.read(&headers);
     let session = ops
         .sign_in
-        .with_link(&token, &new_password, &caller)
+        .with_link(&token, &new_password, replaced.as_ref(), &caller)
         .await?;
     Ok(respond(&ops, &headers, session))
 }

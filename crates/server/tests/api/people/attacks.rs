@@ -101,7 +101,10 @@ async fn a_botnet_is_throttled_and_cannot_lock_out_a_known_browser() {
         }
         assert!(guesses >= 30, "{name} got only {guesses} attempts");
     }
-    let known = |password: &str| shop.sign_in("ann", password).header("cookie", &ann.cookies);
+    // With the session's cookie too, the first sign-in would replace that session.
+    let mut cookies = ann.cookies.split("; ");
+    let device = cookies.find(|cookie| cookie.contains("device")).unwrap();
+    let known = |password: &str| shop.sign_in("ann", password).header("cookie", device);
     // Correct passwords cost nothing, but a person has at most ten sessions.
     for _ in 0..10 {
         assert!(shop.is_signed_in(&ann).await);

@@ -5,16 +5,17 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
-use stanchion_web::auth::{ApiKey, Caller, QueueSet, Scope, invalid_credentials};
+use stanchion_web::auth::{ApiKey, Caller, NameSet, Scope};
 use stanchion_web::describe::ContentProblems;
 use stanchion_web::extract::Strict;
 use stanchion_web::json::not_null;
-use stanchion_web::keys::{CreateKeyError, NewKey};
+use stanchion_web::keys::NewKey;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
 use super::view::KeyView;
 use crate::Ops;
+use crate::problems::{GrantProblems, people_problem};
 
 const MAX_NAME: usize = 100;
 /// Ten years.
@@ -34,6 +35,10 @@ pub(crate) struct KeyInput {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100, example = json!(["mail"]))]
     queues: Option<Vec<String>>,
+    /// Rate limits to which the key is restricted. The caller must have all of them. By default the key has the same limits as the caller.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false, min_items = 1, max_items = 100, example = json!(["searches"]))]
+    limits: Option<Vec<String>>,
     /// Lifetime in seconds. The maximum, which is also the default, is the remaining lifetime of the key that creates this one, or
     /// `auth.key_max_days` if a token creates it.
     #[serde(default, deserialize_with = "not_null")]
@@ -54,9 +59,13 @@ pub(crate) struct CreatedKey {
 ///
 /// The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays valid when the
 /// key that created it is revoked, unless that key is revoked with `descendants=true`.
+///
+/// A person must have entered their password in the last ten minutes. After they are removed or get another role or password, their keys
+/// and the descendants of those keys stay valid, but can no longer manage people or keys.
 #[utoipa::path(post, path = "/v1/keys", tag = "keys", request_body = KeyInput, responses(
     (status = 201, description = "The key", body = CreatedKey),
     ContentProblems,
+    GrantProblems,
 ))]
 pub(crate) async fn create_key(
     State(ops): State<Arc<Ops>>,
@@ -66,12 +75,11 @@ pub(crate) async fn create_key(
     let mut new = check(input.value, &caller)?;
     let lives = [new.expires_in, ops.auth.max_key_life(&caller)];
     new.expires_in = lives.into_iter().flatten().min();
-    let made = ops.auth.keys().create(new).await;
-    let made = made.map_err(|error| match error {
-        CreateKeyError::Store(error) => Problem::from(error),
-        // The key was valid when the request began.
-        _ => invalid_credentials(),
-    })?;
+    let made = ops
+        .people
+        .create_key(new, &caller)
+        .await
+        .map_err(people_problem)?;
     tracing::info!(id = %made.record.id, name = made.record.name, by = caller.key(), "API key created");
     let key = ApiKey {
         id: made.record.id,
@@ -117,9 +125,13 @@ fn check(input: KeyInput, caller: &Caller) -> Result<NewKey, Problem> {
             &format!("must be from 1 to {MAX_LIFE_SECONDS}"),
         );
     }
-    let queues = input.queues.as_deref().map(QueueSet::new).transpose();
+    let queues = input.queues.as_deref().map(NameSet::queues).transpose();
     if let Err(error) = &queues {
         refuse("/queues", &error.to_string());
+    }
+    let limits = input.limits.as_deref().map(NameSet::limits).transpose();
+    if let Err(error) = &limits {
+        refuse("/limits", &error.to_string());
     }
     if !errors.is_empty() {
         return Err(Problem::new(ProblemKind::VALIDATION).errors(errors));
@@ -129,13 +141,21 @@ fn check(input: KeyInput, caller: &Caller) -> Result<NewKey, Problem> {
             .detail(format!("the caller lacks the scope `{scope}`"))
             .with("scope", scope.as_str()));
     }
-    let mut named = input.queues.iter().flatten();
-    named.try_for_each(|queue| caller.require_queue(queue))?;
+    for queue in input.queues.iter().flatten() {
+        caller.require_queue(queue)?;
+    }
+    for limit in input.limits.iter().flatten() {
+        caller.require_limit(limit)?;
+    }
     Ok(NewKey {
         queues: queues
             .ok()
             .flatten()
             .unwrap_or_else(|| caller.queues.clone()),
+        limits: limits
+            .ok()
+            .flatten()
+            .unwrap_or_else(|| caller.limits.clone()),
         name: input.name,
         scopes: scopes.into_iter().map(|scope| scope.to_string()).collect(),
         expires_in: input.expires_in_seconds.map(Duration::from_secs),

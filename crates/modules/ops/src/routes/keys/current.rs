@@ -17,6 +17,9 @@ pub(crate) struct CurrentKey {
     /// Queues to which the key is limited; `null` for all queues.
     #[schema(example = json!(["mail"]))]
     queues: Option<Vec<String>>,
+    /// Rate limits to which the key is restricted; `null` for all limits.
+    #[schema(example = json!(["searches"]))]
+    limits: Option<Vec<String>>,
 }
 
 /// Get your own API key's name and scopes
@@ -36,5 +39,6 @@ pub(crate) async fn get_current_key(caller: Caller) -> Json<CurrentKey> {
         name: caller.name().to_owned(),
         scopes: scopes.map(Scope::as_str).collect(),
         queues: caller.queues.names().map(<[String]>::to_vec),
+        limits: caller.limits.names().map(<[String]>::to_vec),
     })
 }

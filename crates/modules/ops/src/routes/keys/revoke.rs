@@ -12,6 +12,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::view::KeyView;
 use crate::Ops;
+use crate::problems::people_problem;
 
 /// Keys that stay valid after a revocation.
 #[derive(Serialize, ToSchema)]
@@ -55,6 +56,10 @@ pub(crate) async fn revoke_key(
     Id(id): Id,
     Query(query): Query<RevokeQuery>,
 ) -> Result<Response, Problem> {
+    ops.people
+        .check_revoker(&caller)
+        .await
+        .map_err(people_problem)?;
     let keys = ops.auth.keys();
     let (revoked, descendants) = if query.descendants {
         (keys.revoke_with_descendants(id).await?, Vec::new())

@@ -17,6 +17,9 @@ pub(crate) struct KeyView {
     /// Queues to which the key is limited; `null` for all queues.
     #[schema(example = json!(["mail"]))]
     queues: Option<Vec<String>>,
+    /// Rate limits to which the key is restricted; `null` for all limits.
+    #[schema(example = json!(["searches"]))]
+    limits: Option<Vec<String>>,
     /// Creation time.
     #[schema(value_type = String, format = DateTime)]
     created_at: Timestamp,
@@ -38,6 +41,7 @@ impl From<KeyRecord> for KeyView {
             name: record.name,
             scopes: record.scopes,
             queues: record.queues.names().map(<[String]>::to_vec),
+            limits: record.limits.names().map(<[String]>::to_vec),
             created_at: record.created_at,
             expires_at: record.expires_at,
             revoked_at: record.revoked_at,

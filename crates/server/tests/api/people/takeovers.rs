@@ -1,0 +1,296 @@
+//! Attempts to keep or to gain control of the shop with an old API key or a borrowed session.
+
+use reqwest::{Method, RequestBuilder};
+use serde_json::{Value, json};
+use stanchion_store::query::Query;
+use stanchion_web::auth::{ApiKey, Scope};
+
+use super::shop::{Browser, PASSWORD, Shop, person};
+use crate::world::{Fetch as _, Pending as _, id_of};
+
+const NEW_PASSWORD: &str = "walnut comet harbor";
+
+on_both_databases! {
+    keys_manage_nothing_after_their_owner_has_lost_authority
+    keys_of_people_whom_the_previous_release_removed_manage_nothing
+    a_link_ends_with_the_key_that_created_it
+    a_key_can_reset_the_password_of_its_own_creator
+    no_key_slips_past_a_new_password
+    an_old_session_needs_the_password_to_grant_access
+    signing_in_ends_the_session_of_the_same_browser
+}
+
+fn all_scopes() -> Value {
+    json!({"name": "spare", "scopes": Scope::ALL.map(Scope::as_str)})
+}
+
+fn secret(created: &Value) -> String {
+    created["key"].as_str().unwrap().to_owned()
+}
+
+/// What an owner has kept: an API key, its child and its grandchild, and an invitation from the last one.
+struct Kept {
+    keys: Vec<String>,
+    invitation: Value,
+}
+
+impl Kept {
+    async fn by(shop: &Shop, owner: &Browser, friend: &str) -> Self {
+        let first = shop.request(owner, Method::POST, "/v1/keys");
+        let mut keys = vec![secret(&first.json(&all_scopes()).fetch().created().await)];
+        for parent in 0..2 {
+            let child = shop.world.post_as(&keys[parent], "/v1/keys");
+            keys.push(secret(&child.json(&all_scopes()).fetch().created().await));
+        }
+        let invitation = shop.invite(&keys[2], friend, "owner").created().await;
+        Self { keys, invitation }
+    }
+
+    async fn assert_only_sells(&self, shop: &Shop, victim: &Browser) {
+        let world = &shop.world;
+        let revoke = format!("/v1/keys/{}", shop.key.parse::<ApiKey>().unwrap().id);
+        for key in &self.keys {
+            let mut requests = grants(victim, |method, path| world.request(method, path));
+            requests.push(world.request(Method::DELETE, &revoke));
+            for request in requests {
+                request
+                    .bearer_auth(key)
+                    .fetch()
+                    .refused(403, "forbidden")
+                    .await;
+            }
+            let delivery = world.post_as(key, "/v1/stock/LAMP/adjustments");
+            delivery.json(&json!({"delta": 1})).fetch().ok().await;
+            let cart = json!({"lines": [{"sku": "LAMP", "quantity": 1}]});
+            world
+                .post_as(key, "/v1/reservations")
+                .json(&cart)
+                .fetch()
+                .created()
+                .await;
+        }
+        shop.use_link(&self.invitation, PASSWORD)
+            .refused(404, "not-found")
+            .await;
+    }
+}
+
+/// Returns every request that changes people or creates a key. The last one removes the victim.
+fn grants(
+    victim: &Browser,
+    request: impl Fn(Method, &str) -> RequestBuilder,
+) -> Vec<RequestBuilder> {
+    vec![
+        request(Method::POST, "/v1/keys").json(&all_scopes()),
+        request(Method::POST, "/v1/people").json(&person("thief", "owner")),
+        request(Method::PATCH, &victim.path).json(&json!({"role": "warehouse"})),
+        request(Method::POST, &format!("{}/password-link", victim.path)),
+        request(Method::DELETE, &victim.path),
+    ]
+}
+
+fn change_password(shop: &Shop, name: &str) -> RequestBuilder {
+    let email = format!("{name}@shop.example");
+    let body = json!({"email": email, "password": PASSWORD, "new_password": NEW_PASSWORD});
+    shop.world.request(Method::POST, "/v1/session").json(&body)
+}
+
+async fn set_role(shop: &Shop, person: &Browser, role: &str) {
+    let update = shop
+        .world
+        .request(Method::PATCH, &person.path)
+        .bearer_auth(&shop.key);
+    update.json(&json!({"role": role})).fetch().ok().await;
+}
+
+async fn keys_manage_nothing_after_their_owner_has_lost_authority(shop: Shop) {
+    shop.world.product(&shop.key, "LAMP", "active").await;
+    let ann = shop.join("ann", "owner").await;
+    let unaffected = Kept::by(&shop, &ann, "colleague").await;
+    for event in ["removed", "demoted", "promoted-again", "changed", "reset"] {
+        let max = shop.join(event, "owner").await;
+        let kept = Kept::by(&shop, &max, &format!("friend-of-{event}")).await;
+        match event {
+            "removed" => {
+                shop.request(&ann, Method::DELETE, &max.path)
+                    .fetch()
+                    .ok()
+                    .await;
+            }
+            "demoted" => set_role(&shop, &max, "editor").await,
+            "promoted-again" => {
+                set_role(&shop, &max, "editor").await;
+                set_role(&shop, &max, "owner").await;
+            }
+            "changed" => {
+                let max = Browser::new(change_password(&shop, event).fetch().await).await;
+                // The new session's keys have full authority.
+                Kept::by(&shop, &max, "successor").await;
+            }
+            _ => {
+                let reset =
+                    shop.request(&ann, Method::POST, &format!("{}/password-link", max.path));
+                let link = reset.fetch().created().await;
+                shop.use_link(&link, NEW_PASSWORD).created().await;
+            }
+        }
+        kept.assert_only_sells(&shop, &ann).await;
+    }
+    // Neither a new name nor another sign-in changes anything.
+    let rename = shop.request(&ann, Method::PATCH, &ann.path);
+    rename
+        .json(&json!({"name": "Anna", "role": "owner"}))
+        .fetch()
+        .ok()
+        .await;
+    shop.sign_in("ann", PASSWORD).fetch().created().await;
+    shop.invite(&unaffected.keys[2], "ed", "editor")
+        .created()
+        .await;
+    shop.use_link(&unaffected.invitation, PASSWORD)
+        .created()
+        .await;
+}
+
+async fn keys_of_people_whom_the_previous_release_removed_manage_nothing(shop: Shop) {
+    shop.world.product(&shop.key, "LAMP", "active").await;
+    let ann = shop.join("ann", "owner").await;
+    // Release 0.2 changes only the person's row.
+    for (name, sql) in [
+        (
+            "max",
+            "UPDATE stanchion_web.people SET removed_at = now(), password_hash = NULL WHERE name = 'max'",
+        ),
+        (
+            "eve",
+            "UPDATE stanchion_web.people SET role = 'editor' WHERE name = 'eve'",
+        ),
+    ] {
+        let owner = shop.join(name, "owner").await;
+        let kept = Kept::by(&shop, &owner, &format!("friend-of-{name}")).await;
+        Query::new("old_release", sql)
+            .execute(&shop.world.store)
+            .await
+            .unwrap();
+        kept.assert_only_sells(&shop, &ann).await;
+        if name == "eve" {
+            set_role(&shop, &owner, "owner").await;
+            kept.assert_only_sells(&shop, &ann).await;
+        }
+    }
+}
+
+async fn a_link_ends_with_the_key_that_created_it(shop: Shop) {
+    let stolen = shop.world.key(&Scope::ALL).await;
+    let link = shop.invite(&stolen, "thief", "owner").created().await;
+    let id = stolen.parse::<ApiKey>().unwrap().id;
+    shop.world.keys.revoke(id).await.unwrap();
+    shop.use_link(&link, PASSWORD)
+        .refused(404, "not-found")
+        .await;
+}
+
+async fn a_key_can_reset_the_password_of_its_own_creator(shop: Shop) {
+    shop.join("ann", "owner").await;
+    let max = shop.join("max", "owner").await;
+    let kept = Kept::by(&shop, &max, "friend").await;
+    let reset = || {
+        shop.world
+            .post_as(&kept.keys[0], &format!("{}/password-link", max.path))
+    };
+    let link = reset().fetch().created().await;
+    shop.use_link(&link, NEW_PASSWORD).created().await;
+    reset().fetch().refused(403, "forbidden").await;
+}
+
+async fn no_key_slips_past_a_new_password(shop: Shop) {
+    let stolen = shop.join("ann", "owner").await;
+    let thief = async || {
+        let mut last = None;
+        loop {
+            let create = shop.request(&stolen, Method::POST, "/v1/keys");
+            let response = create.json(&all_scopes()).fetch().await;
+            if response.status() == 401 {
+                return last;
+            }
+            assert_eq!(response.status(), 201);
+            last = Some(secret(&response.json().await.unwrap()));
+        }
+    };
+    let (first, second, third, _) = tokio::join!(
+        thief(),
+        thief(),
+        thief(),
+        change_password(&shop, "ann").fetch().created()
+    );
+    let last_keys: Vec<String> = [first, second, third].into_iter().flatten().collect();
+    assert!(!last_keys.is_empty());
+    for key in last_keys {
+        shop.invite(&key, "thief", "owner")
+            .refused(403, "forbidden")
+            .await;
+    }
+}
+
+async fn an_old_session_needs_the_password_to_grant_access(shop: Shop) {
+    let borrowed = shop.join("ann", "owner").await;
+    let ed = shop.join("ed", "editor").await;
+    shop.pass_hours(1).await;
+    let extend = shop.request(&borrowed, Method::POST, "/v1/session/extend");
+    assert_eq!(extend.status().await, 204);
+    for request in grants(&ed, |method, path| shop.request(&borrowed, method, path)) {
+        request
+            .fetch()
+            .refused(403, "reauthentication-required")
+            .await;
+    }
+    let leaked = shop.world.key(&[Scope::StockWrite]).await;
+    let revoke = format!("/v1/keys/{}", leaked.parse::<ApiKey>().unwrap().id);
+    assert_eq!(
+        shop.request(&borrowed, Method::DELETE, &revoke)
+            .status()
+            .await,
+        204
+    );
+    shop.request(&borrowed, Method::GET, "/v1/people")
+        .fetch()
+        .ok()
+        .await;
+
+    let ann = Browser::new(shop.sign_in("ann", PASSWORD).fetch().await).await;
+    // A password in one browser does nothing for another.
+    let create = shop
+        .request(&borrowed, Method::POST, "/v1/keys")
+        .json(&all_scopes());
+    create
+        .fetch()
+        .refused(403, "reauthentication-required")
+        .await;
+    for request in grants(&ed, |method, path| shop.request(&ann, method, path)) {
+        let status = request.status().await;
+        assert!(status.is_success(), "{status}");
+    }
+}
+
+async fn signing_in_ends_the_session_of_the_same_browser(shop: Shop) {
+    let elsewhere = shop.join("ann", "owner").await;
+    let first = Browser::new(shop.sign_in("ann", PASSWORD).fetch().await).await;
+    let again = |password| {
+        shop.sign_in("ann", password)
+            .header("cookie", &first.cookies)
+    };
+    assert_eq!(again("a slip of the finger").status().await, 401);
+    assert!(shop.is_signed_in(&first).await);
+    let second = Browser::new(again(PASSWORD).fetch().await).await;
+    assert!(!shop.is_signed_in(&first).await);
+    assert!(shop.is_signed_in(&second).await);
+
+    // So does a colleague who accepts an invitation in that browser.
+    let link = shop.invite(&shop.key, "ed", "editor").created().await;
+    let accept = shop.request(&second, Method::POST, "/v1/password");
+    let body = json!({"token": link["token"], "new_password": PASSWORD});
+    let session = accept.json(&body).fetch().created().await;
+    assert_eq!(id_of(&session["person"]), id_of(&link["person"]));
+    assert!(!shop.is_signed_in(&second).await);
+    assert!(shop.is_signed_in(&elsewhere).await);
+}
