@@ -11,8 +11,9 @@ mod row;
 #[cfg(test)]
 pub(crate) mod tests;
 
+use std::collections::HashSet;
 use std::convert::Infallible;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 
 use stanchion_kernel::Timestamp;
 use stanchion_store::feed::{Consumer, Follower, Page, Start};
@@ -129,6 +130,8 @@ struct Inner {
     limiter: Limiter,
     fixed: Vec<Limit>,
     placing: Placing,
+    /// Names of the stored limits that have a placement.
+    placed: RwLock<HashSet<LimitName>>,
     /// Moment from which the fixed limits apply.
     started: Timestamp,
     /// Allows one reload at a time, so that an older state never replaces a newer one.
@@ -150,6 +153,7 @@ impl Registry {
             limiter,
             fixed,
             placing,
+            placed: RwLock::default(),
             started: store.clock().now(),
             reloading: Mutex::default(),
         }))
@@ -171,6 +175,15 @@ impl Registry {
     #[must_use]
     pub fn is_fixed(&self, name: &LimitName) -> bool {
         self.0.fixed.iter().any(|limit| limit.name() == name)
+    }
+
+    /// Whether the stored limit with this name has a placement, even one that this server does not apply.
+    ///
+    /// Get the limit from the limiter first. The result is then at least as new as that limit.
+    #[must_use]
+    pub fn is_placed(&self, name: &LimitName) -> bool {
+        let placed = self.0.placed.read().unwrap_or_else(PoisonError::into_inner);
+        placed.contains(name)
     }
 
     /// Stored limits, sorted by name; at most [`MAX_STORED`].
@@ -278,6 +291,13 @@ impl Registry {
             *limit = limit.clone().with_own_buckets(created_us.unwrap_or(0));
         }
         let overrides = overrides::apply(&limits, self.overrides().await?);
+        // This comes first, so that a new limit with a placement never appears to have none.
+        let placed = placements.iter().map(|(name, _)| name.clone()).collect();
+        *self
+            .0
+            .placed
+            .write()
+            .unwrap_or_else(PoisonError::into_inner) = placed;
         self.0.limiter.replace_overrides(overrides);
         self.0.limiter.replace(limits);
         let find = |(name, placement)| Some((self.0.limiter.limit(&name)?, placement));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use stanchion_limiter::backend::Backend;
 use stanchion_limiter::registry::Registry;
-use stanchion_limiter::{Limit, Limiter};
+use stanchion_limiter::{Limit, LimitName, Limiter};
 use stanchion_web::{Host, RouteLimit, StoredLimits};
 
 use crate::buckets::{self, SharedBuckets};
@@ -65,6 +65,13 @@ impl LimitsApi {
             section: section.clone(),
             shared_buckets,
         })
+    }
+
+    /// Whether a limit is meant for routes instead of checks. Other servers may apply it even if `limiter.enabled` is false here.
+    pub(crate) fn protects_routes(&self, name: &LimitName) -> bool {
+        let mut configured = self.section.limits.iter();
+        configured.any(|entry| entry.is_in_front() && entry.name == name.as_str())
+            || self.registry.is_placed(name)
     }
 
     /// Whether each server has its own buckets for a limit of the limiter.

@@ -6,6 +6,7 @@ mod delete;
 mod get;
 mod list;
 mod overrides;
+mod own_limit;
 mod put;
 mod representation;
 

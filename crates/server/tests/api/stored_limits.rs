@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use stanchion_testkit::{SqliteFile, eventually};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, Pending as _, SOON, World, header, merged};
+use crate::world::{Fetch as _, Options, Pending as _, SOON, World, each, header, merged};
 
 const CATEGORIES: &str = "/v1/categories";
 
@@ -212,4 +212,111 @@ async fn a_stored_limit_reaches_running_and_new_servers() {
     call(&here, Method::DELETE, "/crawlers", None).await;
     let is_free = async || !is_limited(&running).await;
     eventually("the limit has ended", SOON, is_free).await;
+}
+
+/// Creates a check that would empty a bucket for a day.
+fn drain(limit: &str, key: &str) -> Value {
+    json!({"limit": limit, "key": key, "cost": 10_000_000, "postpaid": true})
+}
+
+#[tokio::test]
+async fn a_check_cannot_drain_a_limit_on_routes() {
+    let file = SqliteFile::temporary();
+    let world = World::over(&file.url(), Options::default()).await;
+    let on_route = json!({"per": "route", "routes": ["GET /v1/categories"]});
+    put(&world, "stored", on_route).created().await;
+    put(&world, "mails", json!({"initial": "full"}))
+        .created()
+        .await;
+    // This server applies no limits to its routes, but shares their buckets.
+    let options = Options {
+        settings: "[limiter]\nenabled = false",
+        ..Options::default()
+    };
+    let only_for_checks = World::over(&file.url(), options).await;
+
+    let key = world.key(&[Scope::LimitsCheck]).await;
+    let mail = json!({"limit": "mails", "key": "ada"});
+    let stored = drain("stored", "GET /v1/categories");
+    for (server, body) in [
+        (&world, stored.clone()),
+        (&world, json!({"checks": [mail, stored]})),
+        (&only_for_checks, stored.clone()),
+    ] {
+        let check = server.post_as(&key, "/v1/limits/check").json(&body);
+        let refusal = check.fetch().refused(403, "forbidden").await;
+        assert_eq!(refusal["scope"], "limits:admin");
+    }
+    world.get(CATEGORIES).fetch().ok().await;
+    let check = world.post_as(&key, "/v1/limits/check").json(&mail);
+    assert_eq!(check.fetch().ok().await["allowed"], true);
+
+    let admin = world.key(&[Scope::LimitsCheck, Scope::LimitsAdmin]).await;
+    world
+        .post_as(&admin, "/v1/limits/check")
+        .json(&stored)
+        .fetch()
+        .ok()
+        .await;
+    put(&world, "stored", json!({"per": "check"})).ok().await;
+    world
+        .post_as(&key, "/v1/limits/check")
+        .json(&stored)
+        .fetch()
+        .ok()
+        .await;
+}
+
+#[tokio::test]
+async fn a_restricted_key_reaches_only_its_own_limits() {
+    let world = World::start().await;
+    put(&world, "theirs", json!({})).created().await;
+    put(&world, "crawlers", on_categories()).created().await;
+    let scopes = ["limits:check", "limits:admin"];
+    let team = json!({"name": "team", "scopes": scopes, "limits": ["mails", "crawlers"]});
+    let create = world.post_as(&world.key(&Scope::ALL).await, "/v1/keys");
+    let team = create.json(&team).fetch().created().await;
+    let send = |method, path: &str, body: &Value| {
+        let request = world.request(method, path).json(body);
+        request.bearer_auth(team["key"].as_str().unwrap()).fetch()
+    };
+    let size = json!({"rate": {"tokens": 1, "period_seconds": 60}, "burst": 3});
+
+    let named: Vec<_> = world
+        .routes
+        .iter()
+        .filter(|route| route.path.starts_with("/v1/limits/{name}"))
+        .collect();
+    assert_eq!(named.len(), 9);
+    for name in ["theirs", "missing"] {
+        for route in &named {
+            let path = route.path.replace("{name}", name) + "?key=ada";
+            let refusal =
+                send(route.method.parse().unwrap(), &path, &size).refused(403, "forbidden");
+            assert_eq!(refusal.await["limit"], name, "{path}");
+        }
+        let refusal =
+            send(Method::POST, "/v1/limits/check", &drain(name, "ada")).refused(403, "forbidden");
+        assert_eq!(refusal.await["limit"], name);
+    }
+
+    send(Method::PUT, "/v1/limits/mails", &size).created().await;
+    send(Method::PUT, "/v1/limits/crawlers", &size).ok().await;
+    send(Method::POST, "/v1/limits/check", &drain("mails", "ada"))
+        .ok()
+        .await;
+    let on_checkout =
+        json!({"per": "route", "callers": "all", "routes": ["POST /v1/reservations"]});
+    let on_checkout = merged(size, &on_checkout);
+    for path in ["/v1/limits/mails", "/v1/limits/crawlers"] {
+        send(Method::PUT, path, &on_checkout)
+            .refused(403, "forbidden")
+            .await;
+    }
+    let list = world
+        .get_as(team["key"].as_str().unwrap(), "/v1/limits")
+        .fetch()
+        .ok()
+        .await;
+    assert_eq!(each(&list["items"], "/name"), json!(["crawlers", "mails"]));
 }

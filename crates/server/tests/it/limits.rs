@@ -290,3 +290,42 @@ async fn after_a_restart_anonymous_reads_fail_open_but_guesses_do_not() {
         server.stop().await;
     }
 }
+
+#[tokio::test]
+async fn a_check_reaches_only_the_configured_limits_that_are_meant_for_its_key() {
+    let site = Site::new();
+    let limits = "[{ name = 'checkout', rate = '9/s', burst = 9, per = 'route', routes = ['POST /v1/reservations'] }, \
+        { name = 'mails', rate = '9/s', burst = 9, per = 'check' }, { name = 'searches', rate = '9/s', burst = 9, per = 'check' }]";
+    let server = Server::start(limited(site.path(), limits)).await;
+    let create = "key create --name app --scopes limits:check --limits mails,checkout --json";
+    let created = succeed(stanchion(site.path()).args(create.split(' '))).await;
+    let created: Value = serde_json::from_str(&created).unwrap();
+    for (limit, expected) in [("checkout", 403), ("searches", 403), ("mails", 200)] {
+        let body = json!({"limit": limit, "key": "POST /v1/reservations", "cost": 10_000_000, "postpaid": true});
+        let check = server.with(
+            created["key"].as_str().unwrap(),
+            Method::POST,
+            "/v1/limits/check",
+        );
+        assert_eq!(status(check.json(&body)).await, expected, "{limit}");
+    }
+    assert_contains(
+        &site.succeed(&["key", "list"]).await,
+        "limits:check for the limits checkout,mails",
+    );
+}
+
+#[tokio::test]
+async fn guesses_through_a_local_proxy_are_limited_and_stop_no_scrape() {
+    let site = Site::new();
+    let limits = "[{ name = 'all', rate = '1/h', burst = 2, per = 'client', initial = 'full' }]";
+    let server = Server::start(limited(site.path(), limits)).await;
+    for expected in [401, 401, 429] {
+        let guess = server.with("garbage", Method::GET, "/metrics");
+        assert_eq!(
+            status(guess.header("x-forwarded-for", "203.0.113.7")).await,
+            expected
+        );
+    }
+    assert_eq!(get(&server, "/metrics").await.status(), 200);
+}

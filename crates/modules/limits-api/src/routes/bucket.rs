@@ -11,7 +11,7 @@ use stanchion_limiter::client::network;
 use stanchion_limiter::{Check, Limit, LimitName, MAX_KEY, MAX_NAME};
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IdempotencyKey;
-use stanchion_web::extract::{Named, Query, QueryParameters, Strict};
+use stanchion_web::extract::{Query, QueryParameters, Strict};
 use stanchion_web::limits::Per;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::openapi::path::{Parameter, ParameterBuilder, ParameterIn};
@@ -19,6 +19,7 @@ use utoipa::openapi::{ObjectBuilder, Required, Type};
 use utoipa::{IntoParams, ToSchema};
 
 use super::check::{cost_id, seconds};
+use super::own_limit::OwnLimit;
 use super::put::MAX_TOKENS;
 use super::representation::RateView;
 use crate::LimitsApi;
@@ -73,7 +74,7 @@ impl FromRequestParts<Arc<LimitsApi>> for LimitKey {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, api: &Arc<LimitsApi>) -> Result<Self, Problem> {
-        let Named(name) = Named::from_request_parts(parts, api).await?;
+        let OwnLimit(name) = OwnLimit::from_request_parts(parts, api).await?;
         let Query(KeyQuery { key }) = Query::<KeyQuery>::from_request_parts(parts, api).await?;
         if !(1..=MAX_KEY).contains(&key.len()) {
             return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(invalid_key_detail()));

@@ -7,8 +7,8 @@ use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_limiter::backend::MAX_CHECKS;
-use stanchion_limiter::{Decision, Limit, MAX_KEY, OwnedCheck};
-use stanchion_web::auth::Caller;
+use stanchion_limiter::{Decision, Limit, LimitName, MAX_KEY, OwnedCheck};
+use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::{Query, QueryParameters, Strict};
 use stanchion_web::idempotency;
@@ -128,6 +128,8 @@ impl QueryParameters for CheckQuery {
 ///
 /// If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs would
 /// be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`.
+///
+/// Checking a limit whose `per` is not `check` also requires the scope `limits:admin`, because its buckets protect this API's routes.
 #[utoipa::path(post, path = "/v1/limits/check", tag = "limits", request_body = CheckInput,
     params(IdempotencyKey, CheckQuery),
     responses(
@@ -142,7 +144,7 @@ pub(crate) async fn check_limits(
     input: Strict<CheckInput>,
 ) -> Result<Response, Problem> {
     let enforce = query.enforce.is_some();
-    let (mut owned_checks, is_single) = owned_checks(&api, input.value)?;
+    let (mut owned_checks, is_single) = owned_checks(&api, &caller, input.value)?;
     let is_charged_again = |check: &OwnedCheck| !check.is_postpaid && check.cost > 0;
     if idempotency::has_key(&headers) && owned_checks.iter().any(is_charged_again) {
         return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(
@@ -192,7 +194,11 @@ pub(super) fn cost_id(
 }
 
 /// Converts the input. The flag is set for a single check.
-fn owned_checks(api: &LimitsApi, input: CheckInput) -> Result<(Vec<OwnedCheck>, bool), Problem> {
+fn owned_checks(
+    api: &LimitsApi,
+    caller: &Caller,
+    input: CheckInput,
+) -> Result<(Vec<OwnedCheck>, bool), Problem> {
     match input {
         CheckInput {
             limit: Some(limit),
@@ -207,7 +213,7 @@ fn owned_checks(api: &LimitsApi, input: CheckInput) -> Result<(Vec<OwnedCheck>, 
                 cost,
                 postpaid,
             };
-            Ok((vec![owned_check(api, check, "")?], true))
+            Ok((vec![owned_check(api, caller, check, "")?], true))
         }
         CheckInput {
             limit: None,
@@ -222,7 +228,7 @@ fn owned_checks(api: &LimitsApi, input: CheckInput) -> Result<(Vec<OwnedCheck>, 
             }
             let numbered = checks.into_iter().enumerate();
             let owned_checks =
-                numbered.map(|(n, check)| owned_check(api, check, &format!("/checks/{n}")));
+                numbered.map(|(n, check)| owned_check(api, caller, check, &format!("/checks/{n}")));
             Ok((owned_checks.collect::<Result<_, _>>()?, false))
         }
         _ => {
@@ -232,18 +238,34 @@ fn owned_checks(api: &LimitsApi, input: CheckInput) -> Result<(Vec<OwnedCheck>, 
     }
 }
 
-fn owned_check(api: &LimitsApi, check: Check, at: &str) -> Result<OwnedCheck, Problem> {
+fn owned_check(
+    api: &LimitsApi,
+    caller: &Caller,
+    check: Check,
+    at: &str,
+) -> Result<OwnedCheck, Problem> {
     if !(1..=MAX_KEY).contains(&check.key.len()) || check.key.contains('\0') {
         let message = format!("must have 1 to {MAX_KEY} bytes, and no NUL");
         return Err(Problem::invalid(format!("{at}/key"), message));
     }
-    let name = check.limit.parse().ok();
-    let limit: Option<Arc<Limit>> = name.and_then(|name| api.registry.limiter().limit(&name));
-    let limit = limit.ok_or_else(|| {
+    let not_found = || {
         Problem::new(ProblemKind::NOT_FOUND)
             .detail("the limit does not exist")
             .with("pointer", format!("{at}/limit"))
-    })?;
+    };
+    let name: LimitName = check.limit.parse().map_err(|_| not_found())?;
+    caller.require_limit(name.as_str())?;
+    let limit = api.registry.limiter().limit(&name).ok_or_else(not_found)?;
+    // One postpaid check could empty the bucket of `POST /v1/reservations` for a day.
+    if api.protects_routes(&name) && !caller.scopes.allows(Scope::LimitsAdmin) {
+        let detail = format!(
+            "the limit `{name}` protects this API's routes, so checking it also requires the scope `limits:admin`; \
+             give your application a limit with `per = \"check\"`"
+        );
+        return Err(forbidden(Scope::LimitsAdmin)
+            .detail(detail)
+            .with("limit", name.to_string()));
+    }
     Ok(OwnedCheck {
         is_postpaid: check.postpaid,
         ..OwnedCheck::new(&limit, check.key).costing(check.cost.unwrap_or(1))

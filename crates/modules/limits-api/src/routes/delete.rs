@@ -2,11 +2,10 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use stanchion_limiter::LimitName;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::Named;
 use stanchion_web::problem::{Problem, ProblemSchema};
 
+use super::own_limit::OwnLimit;
 use super::representation::precondition;
 use crate::LimitsApi;
 use crate::problems::to_problem;
@@ -33,7 +32,7 @@ use crate::problems::to_problem;
 pub(crate) async fn delete_limit(
     State(api): State<Arc<LimitsApi>>,
     caller: Caller,
-    Named(name): Named<LimitName>,
+    OwnLimit(name): OwnLimit,
     headers: HeaderMap,
 ) -> Result<StatusCode, Problem> {
     let precondition = precondition(&api, name.as_str(), &headers)?;

@@ -3,10 +3,9 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use stanchion_limiter::LimitName;
-use stanchion_web::extract::Named;
 use stanchion_web::problem::{Problem, ProblemKind};
 
+use super::own_limit::OwnLimit;
 use super::representation::LimitView;
 use crate::LimitsApi;
 
@@ -22,7 +21,7 @@ use crate::LimitsApi;
     ))]
 pub(crate) async fn get_limit(
     State(api): State<Arc<LimitsApi>>,
-    Named(name): Named<LimitName>,
+    OwnLimit(name): OwnLimit,
 ) -> Result<Response, Problem> {
     let mut fixed = api.registry.fixed().iter();
     let view = match fixed.find(|limit| *limit.name() == name) {

@@ -3,6 +3,8 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use serde::Serialize;
+use stanchion_limiter::Limit;
+use stanchion_web::auth::Caller;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
@@ -20,18 +22,20 @@ pub(crate) struct LimitList {
 
 /// List all rate limits
 ///
-/// Limits from the configuration file are included.
+/// Limits from the configuration file are included. An API key that is restricted to certain limits sees only those.
 #[utoipa::path(get, path = "/v1/limits", tag = "limits",
     responses((status = 200, description = "The limits", body = LimitList)))]
 pub(crate) async fn list_limits(
     State(api): State<Arc<LimitsApi>>,
+    caller: Caller,
 ) -> Result<Json<LimitList>, Problem> {
-    let fixed = api.registry.fixed().iter();
+    let is_own = |limit: &Limit| caller.limits.allows(limit.name().as_str());
+    let fixed = api.registry.fixed().iter().filter(|limit| is_own(limit));
     let fixed = fixed.map(|limit| LimitView::fixed(&api, limit));
     let stored = api.registry.list().await?;
     let stored = stored
         .iter()
-        .filter(|stored| !api.registry.is_fixed(stored.limit.name()));
+        .filter(|stored| is_own(&stored.limit) && !api.registry.is_fixed(stored.limit.name()));
     let stored = stored.map(|stored| LimitView::stored(&api, stored));
     let routes = api.stored_limits.routes().into_iter();
     Ok(Json(LimitList {

@@ -6,14 +6,14 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
-use stanchion_limiter::LimitName;
 use stanchion_limiter::registry::Override;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Named, Strict};
+use stanchion_web::extract::Strict;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
 use super::bucket::LimitKey;
+use super::own_limit::OwnLimit;
 use super::put::sized;
 use super::representation::RateView;
 use crate::LimitsApi;
@@ -53,7 +53,7 @@ pub(crate) struct OverrideList {
     responses((status = 200, description = "The overrides", body = OverrideList), KeyProblems))]
 pub(crate) async fn list_overrides(
     State(api): State<Arc<LimitsApi>>,
-    Named(name): Named<LimitName>,
+    OwnLimit(name): OwnLimit,
 ) -> Result<Json<OverrideList>, Problem> {
     let mut found = api.registry.overrides().await?;
     found.retain(|one| *one.limit.name() == name);

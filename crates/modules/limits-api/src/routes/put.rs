@@ -11,11 +11,12 @@ use stanchion_kernel::json;
 use stanchion_limiter::{Fallback, Initial, InvalidLimit, Limit, LimitName, MAX_FILL, Rate};
 use stanchion_web::Callers;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Named, Strict};
+use stanchion_web::extract::Strict;
 use stanchion_web::json::not_null;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
+use super::own_limit::OwnLimit;
 use super::representation::{FallbackView, InitialView, LimitView, RateView, precondition};
 use crate::problems::{LimitProblems, to_problem};
 use crate::{LimitsApi, Per, Placement};
@@ -81,7 +82,7 @@ pub(crate) struct LimitInput {
 /// return to their defaults.
 ///
 /// With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those that an
-/// operator needs during an incident.
+/// operator needs during an incident. An API key that is restricted to certain limits cannot change `per`, `callers` or `routes`.
 #[utoipa::path(put, path = "/v1/limits/{name}", tag = "limits", request_body = LimitInput,
     params(
         ("name" = String, Path, description = "Name of the limit", pattern = "^[a-z0-9._-]{1,64}$"),
@@ -100,7 +101,7 @@ pub(crate) struct LimitInput {
 pub(crate) async fn put_limit(
     State(api): State<Arc<LimitsApi>>,
     caller: Caller,
-    Named(name): Named<LimitName>,
+    OwnLimit(name): OwnLimit,
     headers: HeaderMap,
     input: Strict<Value>,
 ) -> Result<Response, Problem> {
@@ -108,11 +109,19 @@ pub(crate) async fn put_limit(
     let mut body = json::without(input.value, READ_ONLY);
     let mut input: LimitInput = json::from_value(&body)?;
     let mut edit = api.registry.edit(&name).await.map_err(to_problem)?;
-    if let Some(current) = edit.current().await? {
-        keep_omitted(&mut body, &LimitView::stored(&api, &current));
+    let current = edit.current().await?;
+    if let Some(current) = &current {
+        keep_omitted(&mut body, &LimitView::stored(&api, current));
         input = json::from_value(&body)?;
     }
     let placement = placement(&api, &input)?;
+    // Otherwise a team could put its own limit in front of another team's checkout.
+    if caller.limits.is_restricted()
+        && placement.to_stored() != current.and_then(|current| current.placement)
+    {
+        let detail = "an API key that is restricted to certain limits cannot change which requests to this API they cover";
+        return Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail));
+    }
     let limit = check(&name, &input)?;
     let (stored, is_new) = edit
         .put(&limit, placement.to_stored(), &precondition)
