@@ -11,7 +11,7 @@ import {
   connection,
   hasStatus,
   identify,
-  onSessionEnded,
+  onPasswordNeeded,
   person,
   signOut,
   useKey,
@@ -228,8 +228,10 @@ function noAccess({ scopes }) {
 
 /** @type {Promise<boolean> | undefined} The open sign-in dialog, which all refused requests share. */
 let signingIn;
-const askToSignIn = () =>
-  (signingIn ??= signInDialog().finally(() => (signingIn = undefined)));
+const askToSignIn = (isConfirmation = false) =>
+  (signingIn ??= signInDialog(isConfirmation).finally(
+    () => (signingIn = undefined),
+  ));
 
 /** Shows what the new caller may see, but keeps unsaved input. */
 const showForNewCaller = () => (hasInput() ? renderSidebar(current) : show());
@@ -308,8 +310,8 @@ function renderSidebar(view) {
     ?.scrollIntoView({ block: "nearest", inline: "center" });
 }
 
-onSessionEnded(async () => {
-  if (await askToSignIn()) await followCaller();
+onPasswordNeeded(async (isConfirmation) => {
+  if (await askToSignIn(isConfirmation)) await followCaller();
 });
 connection.addEventListener("rejected", async (event) => {
   const wasAsked = /** @type {CustomEvent<boolean>} */ (event).detail;

@@ -48,8 +48,9 @@ async function startSession(request) {
   await identify();
 }
 
-/** Asks for a password or an API key, and resolves to whether the user has signed in. */
-export async function signInDialog() {
+/** Asks for a password or an API key, and resolves to whether the user has signed in.
+ * @param {boolean} isConfirmation Whether the session is still valid, but a change needs a recent password. */
+export async function signInDialog(isConfirmation) {
   const email = person()?.email;
   const fields = h(
     "div",
@@ -58,7 +59,9 @@ export async function signInDialog() {
       h(
         "p",
         {},
-        "Your session has ended. Enter your password to continue where you left off.",
+        isConfirmation
+          ? "This changes who has access to the shop, so enter your password again to continue."
+          : "Your session has ended. Enter your password to continue where you left off.",
       ),
     field(
       "Email",
@@ -128,7 +131,7 @@ export async function signInDialog() {
 }
 
 /** @param {Schemas["Person"]} person */
-export function changePassword({ email }) {
+export function changePassword({ email, role }) {
   /** @param {Values} values */
   async function submit(values) {
     const body = {
@@ -154,6 +157,12 @@ export function changePassword({ email }) {
       passwordInput("password", "current-password", true),
     ),
     newPasswordFields(),
+    role === "owner" &&
+      h(
+        "p",
+        { class: "muted" },
+        "Your API keys keep working, but can no longer manage people or keys.",
+      ),
   );
 }
 

@@ -161,10 +161,11 @@ function reject(wasAsked) {
   connection.dispatchEvent(new CustomEvent("rejected", { detail: wasAsked }));
 }
 
+/** @type {(isConfirmation: boolean) => Promise<void>} */
 let askForPassword = async () => {};
 
-/** Sets the dialog that requests wait for when a session ends. @param {() => Promise<void>} ask */
-export function onSessionEnded(ask) {
+/** Sets the dialog that requests wait for when they need the password. @param {(isConfirmation: boolean) => Promise<void>} ask */
+export function onPasswordNeeded(ask) {
   askForPassword = ask;
 }
 
@@ -205,8 +206,8 @@ export function queryString(query) {
 /** @type {WeakMap<object, string>} */
 const idempotencyKeys = new WeakMap();
 
-/** Sends a request and returns a successful response, or throws a `Problem`. If the session has ended, the request waits for the
- * password and is sent again, so no screen has to handle that.
+/** Sends a request and returns a successful response, or throws a `Problem`. If the session has ended or is too old for the request,
+ * the request waits for the password and is sent again, so no screen has to handle that.
  * @param {Method} method @param {string} route @param {Options} [options] @returns {Promise<Response>} */
 export async function send(method, route, options = {}) {
   const {
@@ -220,6 +221,9 @@ export async function send(method, route, options = {}) {
   } = options;
   // Signing out needs no password.
   const sender = caller && route !== "/v1/session" ? person() : undefined;
+  // One person's change must not be made in another's name.
+  const isSenderBack = () =>
+    sender && authorization() && person()?.id === sender.id;
   // The URL is relative, so the console also works behind a proxy that adds a prefix.
   const url = `.${route.replaceAll(/{(\w+)}/g, (_, name) => encodeURIComponent(path[name]))}${queryString(query)}`;
   const payload =
@@ -252,11 +256,9 @@ export async function send(method, route, options = {}) {
     key === undefined &&
     (credential || caller || method !== "get")
   ) {
-    if (sender && credential === authorization()) await askForPassword();
+    if (sender && credential === authorization()) await askForPassword(false);
     if (credential === authorization()) reject(Boolean(sender));
-    // One person's change must not be made in another's name.
-    else if (sender && authorization() && person()?.id === sender.id)
-      return send(method, route, options);
+    else if (isSenderBack()) return send(method, route, options);
     throw new Problem(401, {
       title: "Signed out",
       detail:
@@ -267,6 +269,11 @@ export async function send(method, route, options = {}) {
     response.status,
     await response.json().catch(() => ({})),
   );
+  if (problem.kind === "reauthentication-required" && sender) {
+    if (credential === authorization()) await askForPassword(true);
+    if (credential !== authorization() && isSenderBack())
+      return send(method, route, options);
+  }
   const isReused = problem.kind === "idempotency-key-reused";
   if (isReused)
     problem.message =

@@ -97,6 +97,9 @@ function keys(view) {
   /** @param {Schemas["Key"]} key */
   const queues = ({ queues }) =>
     queues && badge(`Queues: ${queues.join(", ")}`, "info");
+  /** @param {Schemas["Key"]} key */
+  const limits = ({ limits }) =>
+    limits && badge(`Limits: ${limits.join(", ")}`, "info");
   /** @type {Columns<Schemas["Key"]>} */
   const columns = [
     {
@@ -110,7 +113,8 @@ function keys(view) {
     {
       title: "Scopes",
       kind: "wide",
-      cell: (key) => h("div", { class: "row" }, scopes(key), queues(key)),
+      cell: (key) =>
+        h("div", { class: "row" }, scopes(key), queues(key), limits(key)),
     },
     { title: "State", cell: state },
     { title: "Created", cell: ({ created_at }) => time(created_at) },
@@ -176,14 +180,22 @@ function createKey(refresh, isTemporary) {
     2592000: "In 30 days",
     31536000: "In 1 year",
   };
+  /** @param {string} text */
+  const namesIn = (text) => text.match(/[^\s,]+/g) ?? undefined;
   /** @param {Values} values */
-  async function submit({ name, queues, expires_in_seconds, ...checked }) {
+  async function submit({
+    name,
+    queues,
+    limits,
+    expires_in_seconds,
+    ...checked
+  }) {
     const scopes = grantable.filter((scope) => scope in checked);
-    const names = queues.match(/[^\s,]+/g) ?? undefined;
     const body = {
       name,
       scopes,
-      queues: names,
+      queues: namesIn(queues),
+      limits: namesIn(limits),
       expires_in_seconds: Number(expires_in_seconds) || undefined,
     };
     const { key } = await api.post("/v1/keys", { body });
@@ -216,6 +228,13 @@ function createKey(refresh, isTemporary) {
         placeholder: (caller?.queues ?? ["mail", "reports"]).join(", "),
       }),
       `The key sees and changes only the jobs of these queues. Leave it empty for ${caller?.queues ? "the queues of your own key" : "all queues"}.`,
+    ),
+    field(
+      "Rate limits",
+      input("limits", {
+        placeholder: (caller?.limits ?? ["searches", "mails"]).join(", "),
+      }),
+      `The key checks and changes only these limits. Leave it empty for ${caller?.limits ? "the limits of your own key" : "all limits"}.`,
     ),
     field(
       "Expires",

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use stanchion_testkit::{Process, Running, TempDir, free_port, in_repository};
+use stanchion_testkit::{Process, Running, SqliteFile, TempDir, free_port, in_repository};
 
 use super::run;
 use crate::events::shop::{SECRET, Webhook};
@@ -77,6 +77,22 @@ async fn with_limits_on_routes(journey: &str) {
     Visit::start(journey, server, "").finish().await;
 }
 
+/// Runs a journey in which the first session is an hour old as soon as it begins.
+async fn with_an_old_session(journey: &str) {
+    let directory = TempDir::new().expect("a directory");
+    let file = SqliteFile::temporary();
+    let process = serve(directory.path()).env("STANCHION_DATABASE__URL", file.url());
+    let server = Server::with_key(process).await;
+    file.execute(
+        "CREATE TABLE began (id BLOB);
+        CREATE TRIGGER age AFTER INSERT ON stanchion_web_sessions WHEN NOT EXISTS (SELECT 1 FROM began) BEGIN
+            INSERT INTO began VALUES (NEW.id);
+            UPDATE stanchion_web_sessions SET created_at_us = created_at_us - 3600000000;
+        END",
+    );
+    Visit::start(journey, server, "").finish().await;
+}
+
 async fn on_demo(journey: &str) {
     let directory = TempDir::new().expect("a directory");
     let process = serve(directory.path())
@@ -141,6 +157,7 @@ journeys! {
     an_invited_editor_changes_products_but_not_stock: on_empty_server("editor"),
     warehouse_staff_receive_a_draft_by_its_sku: on_empty_server("warehouse"),
     the_api_key_of_a_removed_owner_is_listed_and_revoked: on_empty_server("removal"),
+    an_invitation_waits_for_a_recent_password: with_an_old_session("confirmation"),
     keys_switches_and_mitigations_are_managed: on_empty_server("settings"),
     a_missing_narrow_or_revoked_key_limits_the_screens: on_empty_server("keys"),
     slow_the_tour_leads_from_traffic_to_a_verified_recovery: on_demo("tour"),

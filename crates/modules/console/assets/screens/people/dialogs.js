@@ -96,7 +96,7 @@ export function remove({ id, name }) {
     h(
       "p",
       {},
-      "They are signed out everywhere and cannot sign in again. The API keys, webhooks and other things listed on this page keep working, so review them next.",
+      "They are signed out everywhere and cannot sign in again. The API keys, webhooks and other things listed on this page keep working, so review them next. Those keys can no longer manage people or keys.",
     ),
   );
 }

@@ -65,7 +65,7 @@ export async function personPage(view, id) {
       {
         title: "What they have set up",
         subtitle:
-          "These keep working when the person is removed or gets another role.",
+          "These keep working when the person is removed or gets another role or password, but their API keys can then no longer manage people or keys.",
       },
       creationTable(view, person),
     ),

@@ -163,3 +163,32 @@ exports.removal = async (user) => {
   await user.confirm("Revoke");
   await user.sees("Nothing to review");
 };
+
+exports.confirmation = async (user) => {
+  await join(user, "Olga", "olga@shop.example");
+  await user.link("People").click();
+  await user.press("Invite someone");
+  await user.fill({ Name: "Ed", Email: "ed@shop.example" });
+  await user.press("Create invitation");
+  await user.sees("enter your password again", user.dialog);
+  await user.press("Cancel", user.dialog);
+  await user.sees("require a recent password", user.dialog);
+  assert.equal((await user.api("GET", "/v1/people")).items.length, 1);
+
+  await user.press("Create invitation");
+  await user.sees("enter your password again", user.dialog);
+  await user.audit();
+  await user.fill({ Password: PASSWORD });
+  await user.press("Sign in", user.dialog);
+  await user.sees("Send this link to Ed");
+  await user.press("Done");
+  await user.sees("Invited", user.row("ed@shop.example"));
+
+  await user.open("settings/keys");
+  await user.press("Create key");
+  await user.page.getByLabel("limits:check").check();
+  await user.fill({ Name: "search", "Rate limits": "searches, api" });
+  await user.press("Create key", user.dialog);
+  await user.press("Done");
+  await user.sees("Limits: api, searches");
+};
