@@ -28,7 +28,8 @@ class Operations(Transport):
     def get_metrics(self, **options: Unpack[RequestOptions]) -> str:
         """Get metrics in the Prometheus text format (`GET /metrics`).
 
-        If the server listens on a loopback address only, or on a separate address for metrics, no credentials are required."""
+        No credentials are required on a separate address for metrics. If the server listens on a loopback address only, they are
+        required only for a request that a proxy has forwarded."""
         return cast("str", self._send(Route("GET", "/metrics", "safe", "text"), options))
 
     def get_openapi(self, **options: Unpack[RequestOptions]) -> Any:
@@ -592,7 +593,10 @@ class Operations(Transport):
         """Create an API key (`POST /v1/keys`).
 
         The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays
-        valid when the key that created it is revoked, unless that key is revoked with `descendants=true`."""
+        valid when the key that created it is revoked, unless that key is revoked with `descendants=true`.
+
+        A person must have entered their password in the last ten minutes. After they are removed or get another role or password,
+        their keys and the descendants of those keys stay valid, but can no longer manage people or keys."""
         return cast("types.CreatedKey", self._send(Route("POST", "/v1/keys", "never", "json", body=body), options))
 
     def get_current_key(self, **options: Unpack[RequestOptions]) -> types.CurrentKey:
@@ -614,7 +618,7 @@ class Operations(Transport):
     def list_limits(self, **options: Unpack[RequestOptions]) -> types.LimitList:
         """List all rate limits (`GET /v1/limits`).
 
-        Limits from the configuration file are included."""
+        Limits from the configuration file are included. An API key that is restricted to certain limits sees only those."""
         return cast("types.LimitList", self._send(Route("GET", "/v1/limits", "safe", "json"), options))
 
     def check_limits(
@@ -626,7 +630,10 @@ class Operations(Transport):
         `?enforce`, a denied request gets 429 instead, and every decision comes with the headers `RateLimit` and `RateLimit-Policy`.
 
         If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other
-        costs would be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`."""
+        costs would be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`.
+
+        Checking a limit whose `per` is not `check` also requires the scope `limits:admin`, because its buckets protect this API's
+        routes."""
         return cast(
             "types.CheckResponse",
             self._send(
@@ -651,7 +658,8 @@ class Operations(Transport):
         `initial` return to their defaults.
 
         With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or
-        those that an operator needs during an incident."""
+        those that an operator needs during an incident. An API key that is restricted to certain limits cannot change `per`,
+        `callers` or `routes`."""
         return cast(
             "types.Limit", self._send(Route("PUT", f"/v1/limits/{segment(name)}", "never", "json", body=body, if_match=if_match), options)
         )
@@ -835,7 +843,8 @@ class Operations(Transport):
         The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
 
         To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people,
-        and neither can API keys that expire or are limited to certain queues."""
+        and neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password
+        in the last ten minutes."""
         return cast("types.PasswordLink", self._send(Route("POST", "/v1/people", "never", "json", body=body), options))
 
     def get_person(self, id: str, **options: Unpack[RequestOptions]) -> types.PersonDetails:
@@ -846,21 +855,22 @@ class Operations(Transport):
         """Remove a person (`DELETE /v1/people/{id}`).
 
         All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks
-        that they set up keep working, and the response lists them."""
+        that they set up keep working, and the response lists them. Those API keys can no longer manage people or keys."""
         return cast("types.PersonDetails", self._send(Route("DELETE", f"/v1/people/{segment(id)}", "never", "json"), options))
 
     def update_person(self, id: str, body: types.PersonPatch, **options: Unpack[RequestOptions]) -> types.Person:
         """Change a person's name or role (`PATCH /v1/people/{id}`).
 
         A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created
-        for others."""
+        for others. Their API keys can no longer manage people or keys."""
         return cast("types.Person", self._send(Route("PATCH", f"/v1/people/{segment(id)}", "never", "json", body=body), options))
 
     def create_password_link(self, id: str, **options: Unpack[RequestOptions]) -> types.PasswordLink:
         """Reset a password (`POST /v1/people/{id}/password-link`).
 
         This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
-        `stanchion people reset-password` can reset the last owner's password."""
+        `stanchion people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or
+        keys."""
         return cast("types.PasswordLink", self._send(Route("POST", f"/v1/people/{segment(id)}/password-link", "never", "json"), options))
 
     def list_products(
@@ -1482,7 +1492,8 @@ class Operations(Transport):
         """Sign in (`POST /v1/session`).
 
         This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is
-        extended. Wrong passwords are rate limited, and pages of other origins get 403."""
+        extended. It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other
+        origins get 403."""
         return cast("types.Session", self._send(Route("POST", "/v1/session", "never", "json", body=body), options))
 
     def delete_session(self, **options: Unpack[RequestOptions]) -> None:
@@ -1944,7 +1955,8 @@ class AsyncOperations(AsyncTransport):
     async def get_metrics(self, **options: Unpack[RequestOptions]) -> str:
         """Get metrics in the Prometheus text format (`GET /metrics`).
 
-        If the server listens on a loopback address only, or on a separate address for metrics, no credentials are required."""
+        No credentials are required on a separate address for metrics. If the server listens on a loopback address only, they are
+        required only for a request that a proxy has forwarded."""
         return cast("str", await self._send(Route("GET", "/metrics", "safe", "text"), options))
 
     async def get_openapi(self, **options: Unpack[RequestOptions]) -> Any:
@@ -2523,7 +2535,10 @@ class AsyncOperations(AsyncTransport):
         """Create an API key (`POST /v1/keys`).
 
         The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays
-        valid when the key that created it is revoked, unless that key is revoked with `descendants=true`."""
+        valid when the key that created it is revoked, unless that key is revoked with `descendants=true`.
+
+        A person must have entered their password in the last ten minutes. After they are removed or get another role or password,
+        their keys and the descendants of those keys stay valid, but can no longer manage people or keys."""
         return cast("types.CreatedKey", await self._send(Route("POST", "/v1/keys", "never", "json", body=body), options))
 
     async def get_current_key(self, **options: Unpack[RequestOptions]) -> types.CurrentKey:
@@ -2547,7 +2562,7 @@ class AsyncOperations(AsyncTransport):
     async def list_limits(self, **options: Unpack[RequestOptions]) -> types.LimitList:
         """List all rate limits (`GET /v1/limits`).
 
-        Limits from the configuration file are included."""
+        Limits from the configuration file are included. An API key that is restricted to certain limits sees only those."""
         return cast("types.LimitList", await self._send(Route("GET", "/v1/limits", "safe", "json"), options))
 
     async def check_limits(
@@ -2559,7 +2574,10 @@ class AsyncOperations(AsyncTransport):
         `?enforce`, a denied request gets 429 instead, and every decision comes with the headers `RateLimit` and `RateLimit-Policy`.
 
         If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other
-        costs would be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`."""
+        costs would be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`.
+
+        Checking a limit whose `per` is not `check` also requires the scope `limits:admin`, because its buckets protect this API's
+        routes."""
         return cast(
             "types.CheckResponse",
             await self._send(
@@ -2584,7 +2602,8 @@ class AsyncOperations(AsyncTransport):
         `initial` return to their defaults.
 
         With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or
-        those that an operator needs during an incident."""
+        those that an operator needs during an incident. An API key that is restricted to certain limits cannot change `per`,
+        `callers` or `routes`."""
         return cast(
             "types.Limit",
             await self._send(Route("PUT", f"/v1/limits/{segment(name)}", "never", "json", body=body, if_match=if_match), options),
@@ -2777,7 +2796,8 @@ class AsyncOperations(AsyncTransport):
         The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
 
         To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people,
-        and neither can API keys that expire or are limited to certain queues."""
+        and neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password
+        in the last ten minutes."""
         return cast("types.PasswordLink", await self._send(Route("POST", "/v1/people", "never", "json", body=body), options))
 
     async def get_person(self, id: str, **options: Unpack[RequestOptions]) -> types.PersonDetails:
@@ -2788,21 +2808,22 @@ class AsyncOperations(AsyncTransport):
         """Remove a person (`DELETE /v1/people/{id}`).
 
         All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks
-        that they set up keep working, and the response lists them."""
+        that they set up keep working, and the response lists them. Those API keys can no longer manage people or keys."""
         return cast("types.PersonDetails", await self._send(Route("DELETE", f"/v1/people/{segment(id)}", "never", "json"), options))
 
     async def update_person(self, id: str, body: types.PersonPatch, **options: Unpack[RequestOptions]) -> types.Person:
         """Change a person's name or role (`PATCH /v1/people/{id}`).
 
         A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created
-        for others."""
+        for others. Their API keys can no longer manage people or keys."""
         return cast("types.Person", await self._send(Route("PATCH", f"/v1/people/{segment(id)}", "never", "json", body=body), options))
 
     async def create_password_link(self, id: str, **options: Unpack[RequestOptions]) -> types.PasswordLink:
         """Reset a password (`POST /v1/people/{id}/password-link`).
 
         This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
-        `stanchion people reset-password` can reset the last owner's password."""
+        `stanchion people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or
+        keys."""
         return cast(
             "types.PasswordLink", await self._send(Route("POST", f"/v1/people/{segment(id)}/password-link", "never", "json"), options)
         )
@@ -3439,7 +3460,8 @@ class AsyncOperations(AsyncTransport):
         """Sign in (`POST /v1/session`).
 
         This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is
-        extended. Wrong passwords are rate limited, and pages of other origins get 403."""
+        extended. It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other
+        origins get 403."""
         return cast("types.Session", await self._send(Route("POST", "/v1/session", "never", "json", body=body), options))
 
     async def delete_session(self, **options: Unpack[RequestOptions]) -> None:

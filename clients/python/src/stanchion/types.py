@@ -798,6 +798,10 @@ class CurrentKey(TypedDict):
     """
     Queues to which the key is limited; `null` for all queues.
     """
+    limits: NotRequired[list[str] | None]
+    """
+    Rate limits to which the key is restricted; `null` for all limits.
+    """
 
 
 class DeliveryAttempt(TypedDict):
@@ -1704,6 +1708,10 @@ class Key(TypedDict):
     queues: NotRequired[list[str] | None]
     """
     Queues to which the key is limited; `null` for all queues.
+    """
+    limits: NotRequired[list[str] | None]
+    """
+    Rate limits to which the key is restricted; `null` for all limits.
     """
     created_at: str
     """
@@ -2794,7 +2802,7 @@ class SessionInput(TypedDict):
     """
     new_password: NotRequired[str]
     """
-    Changes the password, and ends the person's other sessions.
+    Changes the password, and ends the person's other sessions. Their API keys can no longer manage people or keys.
     """
 
 
@@ -4561,6 +4569,10 @@ class KeyInput(TypedDict):
     queues: NotRequired[list[str]]
     """
     Queues to which the key is limited. The caller must have all of them. By default the key has the same queues as the caller.
+    """
+    limits: NotRequired[list[str]]
+    """
+    Rate limits to which the key is restricted. The caller must have all of them. By default the key has the same limits as the caller.
     """
     expires_in_seconds: NotRequired[int]
     """

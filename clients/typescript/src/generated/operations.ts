@@ -30,7 +30,8 @@ export class Operations extends Transport {
   /**
    * Get metrics in the Prometheus text format (`GET /metrics`).
    *
-   * If the server listens on a loopback address only, or on a separate address for metrics, no credentials are required.
+   * No credentials are required on a separate address for metrics. If the server listens on a loopback address only, they are required
+   * only for a request that a proxy has forwarded.
    */
   getMetrics(options?: RequestOptions): Promise<string> {
     return this.send({ method: "GET", path: `/metrics`, retry: "safe", returns: "text" }, options);
@@ -545,6 +546,9 @@ export class Operations extends Transport {
    *
    * The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays valid
    * when the key that created it is revoked, unless that key is revoked with `descendants=true`.
+   *
+   * A person must have entered their password in the last ten minutes. After they are removed or get another role or password, their
+   * keys and the descendants of those keys stay valid, but can no longer manage people or keys.
    */
   createKey(body: schema.KeyInput, options?: RequestOptions): Promise<schema.CreatedKey> {
     return this.send({ method: "POST", path: `/v1/keys`, retry: "never", returns: "json", body }, options);
@@ -575,7 +579,7 @@ export class Operations extends Transport {
   /**
    * List all rate limits (`GET /v1/limits`).
    *
-   * Limits from the configuration file are included.
+   * Limits from the configuration file are included. An API key that is restricted to certain limits sees only those.
    */
   listLimits(options?: RequestOptions): Promise<schema.LimitList> {
     return this.send({ method: "GET", path: `/v1/limits`, retry: "safe", returns: "json" }, options);
@@ -589,6 +593,8 @@ export class Operations extends Transport {
    *
    * If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs
    * would be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`.
+   *
+   * Checking a limit whose `per` is not `check` also requires the scope `limits:admin`, because its buckets protect this API's routes.
    */
   checkLimits(body: schema.CheckInput, options?: RequestOptions & Query<"check_limits"> & Idempotent): Promise<schema.CheckResponse> {
     return this.send({ method: "POST", path: `/v1/limits/check`, retry: "opt-in", returns: "json", body, options: ["enforce"] }, options);
@@ -611,7 +617,8 @@ export class Operations extends Transport {
    * `initial` return to their defaults.
    *
    * With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those
-   * that an operator needs during an incident.
+   * that an operator needs during an incident. An API key that is restricted to certain limits cannot change `per`, `callers` or
+   * `routes`.
    */
   putLimit(name: string, body: schema.LimitInput, options?: RequestOptions & Partial<Conditional>): Promise<schema.Limit> {
     return this.send(
@@ -831,7 +838,8 @@ export class Operations extends Transport {
    * The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
    *
    * To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
-   * neither can API keys that expire or are limited to certain queues.
+   * neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password in the
+   * last ten minutes.
    */
   invitePerson(body: schema.PersonInput, options?: RequestOptions): Promise<schema.PasswordLink> {
     return this.send({ method: "POST", path: `/v1/people`, retry: "never", returns: "json", body }, options);
@@ -848,7 +856,7 @@ export class Operations extends Transport {
    * Remove a person (`DELETE /v1/people/{id}`).
    *
    * All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks that
-   * they set up keep working, and the response lists them.
+   * they set up keep working, and the response lists them. Those API keys can no longer manage people or keys.
    */
   deletePerson(id: string, options?: RequestOptions): Promise<schema.PersonDetails> {
     return this.send({ method: "DELETE", path: `/v1/people/${segment(id)}`, retry: "never", returns: "json" }, options);
@@ -858,7 +866,7 @@ export class Operations extends Transport {
    * Change a person's name or role (`PATCH /v1/people/{id}`).
    *
    * A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created for
-   * others.
+   * others. Their API keys can no longer manage people or keys.
    */
   updatePerson(id: string, body: schema.PersonPatch, options?: RequestOptions): Promise<schema.Person> {
     return this.send({ method: "PATCH", path: `/v1/people/${segment(id)}`, retry: "never", returns: "json", body }, options);
@@ -868,7 +876,7 @@ export class Operations extends Transport {
    * Reset a password (`POST /v1/people/{id}/password-link`).
    *
    * This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only `stanchion
-   * people reset-password` can reset the last owner's password.
+   * people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or keys.
    */
   createPasswordLink(id: string, options?: RequestOptions): Promise<schema.PasswordLink> {
     return this.send({ method: "POST", path: `/v1/people/${segment(id)}/password-link`, retry: "never", returns: "json" }, options);
@@ -1338,7 +1346,7 @@ export class Operations extends Transport {
    * Sign in (`POST /v1/session`).
    *
    * This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
-   * Wrong passwords are rate limited, and pages of other origins get 403.
+   * It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other origins get 403.
    */
   createSession(body: schema.SessionInput, options?: RequestOptions): Promise<schema.Session> {
     return this.send({ method: "POST", path: `/v1/session`, retry: "never", returns: "json", body }, options);

@@ -54,7 +54,8 @@ export interface paths {
         };
         /**
          * Get metrics in the Prometheus text format
-         * @description If the server listens on a loopback address only, or on a separate address for metrics, no credentials are required.
+         * @description No credentials are required on a separate address for metrics. If the server listens on a loopback address only, they are required only
+         *     for a request that a proxy has forwarded.
          */
         get: operations["get_metrics"];
         put?: never;
@@ -813,6 +814,9 @@ export interface paths {
          * Create an API key
          * @description The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays valid when the
          *     key that created it is revoked, unless that key is revoked with `descendants=true`.
+         *
+         *     A person must have entered their password in the last ten minutes. After they are removed or get another role or password, their keys
+         *     and the descendants of those keys stay valid, but can no longer manage people or keys.
          */
         post: operations["create_key"];
         delete?: never;
@@ -871,7 +875,7 @@ export interface paths {
         };
         /**
          * List all rate limits
-         * @description Limits from the configuration file are included.
+         * @description Limits from the configuration file are included. An API key that is restricted to certain limits sees only those.
          */
         get: operations["list_limits"];
         put?: never;
@@ -898,6 +902,8 @@ export interface paths {
          *
          *     If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs would
          *     be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`.
+         *
+         *     Checking a limit whose `per` is not `check` also requires the scope `limits:admin`, because its buckets protect this API's routes.
          */
         post: operations["check_limits"];
         delete?: never;
@@ -924,7 +930,7 @@ export interface paths {
          *     return to their defaults.
          *
          *     With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those that an
-         *     operator needs during an incident.
+         *     operator needs during an incident. An API key that is restricted to certain limits cannot change `per`, `callers` or `routes`.
          */
         put: operations["put_limit"];
         post?: never;
@@ -1207,7 +1213,8 @@ export interface paths {
          * @description The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
          *
          *     To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
-         *     neither can API keys that expire or are limited to certain queues.
+         *     neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password in the last ten
+         *     minutes.
          */
         post: operations["invite_person"];
         delete?: never;
@@ -1230,7 +1237,7 @@ export interface paths {
         /**
          * Remove a person
          * @description All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks that they
-         *     set up keep working, and the response lists them.
+         *     set up keep working, and the response lists them. Those API keys can no longer manage people or keys.
          */
         delete: operations["delete_person"];
         options?: never;
@@ -1238,6 +1245,7 @@ export interface paths {
         /**
          * Change a person's name or role
          * @description A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created for others.
+         *     Their API keys can no longer manage people or keys.
          */
         patch: operations["update_person"];
         trace?: never;
@@ -1254,7 +1262,7 @@ export interface paths {
         /**
          * Reset a password
          * @description This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
-         *     `stanchion people reset-password` can reset the last owner's password.
+         *     `stanchion people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or keys.
          */
         post: operations["create_password_link"];
         delete?: never;
@@ -1742,7 +1750,7 @@ export interface paths {
         /**
          * Sign in
          * @description This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
-         *     Wrong passwords are rate limited, and pages of other origins get 403.
+         *     It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other origins get 403.
          */
         post: operations["create_session"];
         /** Sign out */
@@ -3184,6 +3192,13 @@ export interface components {
              *     ]
              */
             queues?: string[] | null;
+            /**
+             * @description Rate limits to which the key is restricted; `null` for all limits.
+             * @example [
+             *       "searches"
+             *     ]
+             */
+            limits?: string[] | null;
         };
         /** @description A request to a webhook. */
         DeliveryAttempt: {
@@ -4277,6 +4292,13 @@ export interface components {
              */
             queues?: string[] | null;
             /**
+             * @description Rate limits to which the key is restricted; `null` for all limits.
+             * @example [
+             *       "searches"
+             *     ]
+             */
+            limits?: string[] | null;
+            /**
              * Format: date-time
              * @description Creation time.
              */
@@ -4318,6 +4340,13 @@ export interface components {
              *     ]
              */
             queues?: string[];
+            /**
+             * @description Rate limits to which the key is restricted. The caller must have all of them. By default the key has the same limits as the caller.
+             * @example [
+             *       "searches"
+             *     ]
+             */
+            limits?: string[];
             /**
              * Format: int64
              * @description Lifetime in seconds. The maximum, which is also the default, is the remaining lifetime of the key that creates this one, or
@@ -5907,7 +5936,7 @@ export interface components {
             email: string;
             /** @description Current password. */
             password: string;
-            /** @description Changes the password, and ends the person's other sessions. */
+            /** @description Changes the password, and ends the person's other sessions. Their API keys can no longer manage people or keys. */
             new_password?: string;
         };
         /** @description The shop. */
@@ -12527,7 +12556,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Insufficient scope (`forbidden`) */
+            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
@@ -15428,7 +15457,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Insufficient scope (`forbidden`) */
+            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
@@ -15654,7 +15683,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Insufficient scope (`forbidden`) */
+            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
@@ -15772,7 +15801,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Insufficient scope (`forbidden`) */
+            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
@@ -15912,7 +15941,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Insufficient scope (`forbidden`) */
+            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
