@@ -158,7 +158,7 @@ pub(crate) async fn next_data(
     }
 }
 
-/// Reads the whole body of a response of this server.
+/// Reads a body that needs no limits: a response of this server, or a request that the middleware has read.
 pub(crate) async fn collect(body: Body) -> Result<Bytes, Problem> {
     let collected = body
         .collect()

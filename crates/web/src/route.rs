@@ -1,6 +1,9 @@
 //! The declaration of a route: its handler, its access, and the way in which the middleware treats it.
 
+use std::sync::Arc;
+
 use axum::handler::Handler;
+use axum::middleware::from_fn_with_state;
 use axum::routing::{MethodRouter, get};
 use stanchion_guard::Class;
 use utoipa::ToSchema;
@@ -9,6 +12,7 @@ use utoipa::openapi::{Paths, RefOr, Schema};
 use utoipa_axum::router::UtoipaMethodRouter;
 
 use crate::auth::Access;
+use crate::response_shape::{self, IgnoredFields, ResponseShape};
 
 /// A route whose handler has the state `S`.
 ///
@@ -171,6 +175,25 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
     #[must_use]
     pub fn compressed(mut self) -> Self {
         self.info.is_compressed = true;
+        self
+    }
+
+    /// Marks a `PUT` whose body can be a response that the client has read, possibly from a newer release. The unknown fields of such a
+    /// body do not reach the handler, and the header `Ignored-Fields` names them.
+    ///
+    /// # Panics
+    /// If the route needs no API key, because the middleware does not bound the body of an anonymous caller.
+    #[must_use]
+    pub fn accepts_response(mut self, shape: ResponseShape) -> Self {
+        assert!(
+            matches!(self.info.access, Access::Key(_)),
+            "the route must need an API key"
+        );
+        for (_, operation) in self.paths.paths.values_mut().flat_map(operations) {
+            IgnoredFields::describe(operation);
+        }
+        let layer = from_fn_with_state(Arc::new(shape), response_shape::handle);
+        self.handler = self.handler.route_layer(layer);
         self
     }
 

@@ -5,11 +5,12 @@
 //! written, the import loads it again and asks for a new plan.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use stanchion_catalog::{Product, ProductInput};
 use stanchion_kernel::{Timestamp, Uuid};
 
-use crate::{BadLine, StatedStock};
+use crate::{BadLine, ImportTarget, StatedStock};
 
 /// What a file says about one product.
 pub(crate) trait Draft: Send + Sync + 'static {
@@ -36,11 +37,12 @@ pub(crate) struct Keys {
 }
 
 /// The facts that are the same for all drafts of an import.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Context {
     /// The currency of the shop, or else that of the import's options.
     pub currency: Option<String>,
     pub now: Timestamp,
+    pub target: Arc<dyn ImportTarget>,
 }
 
 /// Stored products, including unreadable ones, which would otherwise be created a second time.

@@ -24,7 +24,8 @@ pub(crate) fn all() -> Vec<Route<Arc<LimitsApi>>> {
     vec![
         // Checks are as important as sales, because they protect other services.
         Route::new(routes!(check::check_limits), Key(LimitsCheck), Sales).volatile(),
-        Route::new(routes!(put::put_limit), Key(LimitsAdmin), Control),
+        Route::new(routes!(put::put_limit), Key(LimitsAdmin), Control)
+            .accepts_response(put::response_shape()),
         Route::new(routes!(list::list_limits), Key(LimitsAdmin), Bulk).compressed(),
         Route::new(routes!(get::get_limit), Key(LimitsAdmin), Bulk),
         Route::new(routes!(delete::delete_limit), Key(LimitsAdmin), Bulk),

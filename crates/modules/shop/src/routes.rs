@@ -15,6 +15,7 @@ mod media;
 mod products;
 mod replay;
 mod reservations;
+pub(crate) mod response_shapes;
 mod search;
 mod shop;
 mod stock;
@@ -79,7 +80,8 @@ fn of_products() -> Vec<Route<Arc<Shop>>> {
             .volatile()
             .kind(RouteKind::Light),
         Route::new(routes!(products::create::create_product), EDIT, Writes),
-        Route::new(routes!(products::update::put_product), EDIT, Writes),
+        Route::new(routes!(products::update::put_product), EDIT, Writes)
+            .accepts_response(response_shapes::PRODUCT.clone()),
         Route::new(routes!(products::update::update_product), EDIT, Writes),
         Route::new(routes!(products::delete::delete_product), EDIT, Writes),
         Route::new(routes!(catalog::import::import_catalog), EDIT, Bulk)
@@ -102,7 +104,8 @@ fn of_search_tuning() -> Vec<Route<Arc<Shop>>> {
         Route::new(routes!(search::misses::list_search_misses), EDIT, Lists),
         Route::new(routes!(search::misses::delete_search_miss), EDIT, Writes),
         Route::new(routes!(search::synonyms::get_synonyms), EDIT, Reads),
-        Route::new(routes!(search::synonyms::put_synonyms), EDIT, Writes),
+        Route::new(routes!(search::synonyms::put_synonyms), EDIT, Writes)
+            .accepts_response(response_shapes::synonyms()),
     ]
 }
 
@@ -110,7 +113,7 @@ fn of_prices() -> Vec<Route<Arc<Shop>>> {
     vec![
         Route::new(routes!(variants::prices::list_price_changes), EDIT, Lists),
         Route::new(routes!(shop::get_shop), READ, Reads),
-        Route::new(routes!(shop::put_shop), EDIT, Writes),
+        Route::new(routes!(shop::put_shop), EDIT, Writes).accepts_response(response_shapes::shop()),
     ]
 }
 
@@ -132,7 +135,8 @@ fn of_history() -> Vec<Route<Arc<Shop>>> {
 fn of_categories() -> Vec<Route<Arc<Shop>>> {
     vec![
         Route::new(routes!(categories::get_category), READ, Lists),
-        Route::new(routes!(categories::put_category), EDIT, Writes),
+        Route::new(routes!(categories::put_category), EDIT, Writes)
+            .accepts_response(response_shapes::category()),
         Route::new(routes!(categories::update_category), EDIT, Writes),
         Route::new(routes!(categories::delete_category), EDIT, Writes),
     ]
@@ -143,7 +147,8 @@ fn of_variants() -> Vec<Route<Arc<Shop>>> {
         Route::new(routes!(variants::get::get_variant), READ, Reads),
         Route::new(routes!(variants::list::list_variants), READ, Lists).compressed(),
         Route::new(routes!(variants::update::update_variant), EDIT, Writes),
-        Route::new(routes!(variants::update::put_variant), EDIT, Writes),
+        Route::new(routes!(variants::update::put_variant), EDIT, Writes)
+            .accepts_response(response_shapes::variant()),
         Route::new(routes!(variants::update::delete_variant), EDIT, Writes),
         Route::new(routes!(availability::get_availability), READ, Reads),
     ]
@@ -163,7 +168,8 @@ fn of_locations() -> Vec<Route<Arc<Shop>>> {
     vec![
         Route::new(routes!(locations::list_locations), Key(StockRead), Lists),
         Route::new(routes!(locations::get_location), Key(StockRead), Reads),
-        Route::new(routes!(locations::put_location), SELL, Writes),
+        Route::new(routes!(locations::put_location), SELL, Writes)
+            .accepts_response(response_shapes::location()),
         Route::new(routes!(locations::delete_location), SELL, Writes),
     ]
 }
@@ -240,6 +246,7 @@ fn of_stock_settings() -> Vec<Route<Arc<Shop>>> {
             Key(StockRead),
             Reads,
         ),
-        Route::new(routes!(stock::settings::put_stock_settings), SELL, Writes),
+        Route::new(routes!(stock::settings::put_stock_settings), SELL, Writes)
+            .accepts_response(response_shapes::stock_settings()),
     ]
 }

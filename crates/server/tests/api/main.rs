@@ -61,6 +61,7 @@ mod quotas;
 mod raw;
 mod revocation;
 mod search;
+mod sent_back;
 mod service;
 mod shared_commits;
 mod sku_changes;

@@ -236,6 +236,7 @@ impl Job<'_> {
 
     fn context(&self) -> Context {
         Context {
+            target: Arc::clone(&self.run.target),
             currency: self.run.currency.get().cloned(),
             now: self.run.importer.store.clock().now(),
         }

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use stanchion_catalog::limits::MAX_PRODUCT_BYTES;
 use stanchion_catalog::{
     CatalogError, EditKind, FieldError, Precondition, Product, ProductEdit, ProductInput,
@@ -193,13 +194,21 @@ impl ProductLine {
     }
 
     fn new_product(&self) -> Result<ProductInput, CatalogError> {
-        let mut input = self.apply(None)?;
+        let mut input = self.apply(self.document()?, None)?;
         FieldError::none_in(input.check(None))?;
         Ok(input)
     }
 
-    fn apply(&self, current: Option<&Product>) -> Result<ProductInput, CatalogError> {
+    fn document(&self) -> Result<Value, CatalogError> {
         let UniqueFields(document) = json::from_slice(self.text.as_bytes())?;
+        Ok(document)
+    }
+
+    fn apply(
+        &self,
+        document: Value,
+        current: Option<&Product>,
+    ) -> Result<ProductInput, CatalogError> {
         let edit = ProductEdit::parse(document, self.kind)?;
         if let Some((variant, _)) = edit.stocks().next() {
             let message = "cannot be imported from NDJSON: import CSV, or send stock counts";
@@ -231,9 +240,11 @@ impl ProductLine {
         Ok(found)
     }
 
-    fn try_plan(&self, stored: &Stored) -> Result<Plan, CatalogError> {
+    fn try_plan(&self, stored: &Stored, context: &Context) -> Result<Plan, CatalogError> {
         let current = self.find(stored)?;
-        let mut applied = self.apply(current);
+        let mut document = self.document()?;
+        let ignored = context.target.remove_unknown_fields(&mut document)?;
+        let mut applied = self.apply(document, current);
         if let (None, Err(CatalogError::Invalid(errors))) = (current, &mut applied)
             && !self.keys.skus.is_empty()
         {
@@ -248,10 +259,12 @@ impl ProductLine {
         if rows.is_empty() {
             rows.push(Row { line, sku: None });
         }
+        let warning = ignored.map(|names| (line, "unknown_fields", names));
         Ok(Plan {
             product: current.map(|product| product.id),
             input: Some(input),
             rows,
+            warnings: warning.into_iter().collect(),
             ..Plan::default()
         })
     }
@@ -270,8 +283,8 @@ impl Draft for ProductLine {
         self.bytes
     }
 
-    fn plan(&self, stored: &Stored, _: &Context) -> Plan {
-        self.try_plan(stored).unwrap_or_else(|error| Plan {
+    fn plan(&self, stored: &Stored, context: &Context) -> Plan {
+        self.try_plan(stored, context).unwrap_or_else(|error| Plan {
             rejected: vec![BadLine {
                 line: self.number,
                 reason: error.into(),

@@ -1,9 +1,10 @@
-//! The parts of an import that other crates own: stock and images.
+//! The parts of an import that other crates own: stock, images, and the fields of a product's page.
 
 use std::io;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use serde_json::Value;
 use stanchion_catalog::{CatalogError, Write};
 use stanchion_kernel::Uuid;
 use stanchion_store::Tx;
@@ -49,6 +50,10 @@ pub trait ImportTarget: Send + Sync {
 
     /// Returns the collector for the changes that a dry run finds.
     fn preview(&self) -> &Preview;
+
+    /// Removes the unknown fields from a line of NDJSON that is a response of the API, which a newer release may have written. Returns
+    /// their names for the report, if there were any.
+    fn remove_unknown_fields(&self, line: &mut Value) -> Result<Option<String>, CatalogError>;
 
     /// Stores one write that [reaches the stock](Write::reaches_stock), together with the stock of its new variants. `stocks` has all that
     /// the file says about the product. Returns `false` if the product has changed since it was read.

@@ -183,6 +183,10 @@ impl ImportTarget for CatalogOnly {
         &self.1
     }
 
+    fn remove_unknown_fields(&self, _: &mut Value) -> Result<Option<String>, CatalogError> {
+        Ok(None)
+    }
+
     async fn store(&self, write: Arc<[Write]>, _: &[&StatedStock]) -> Result<bool, CatalogError> {
         Ok(self.0.write(None, write).await?[0].is_some())
     }

@@ -9,11 +9,11 @@ use serde::Deserialize;
 use serde_json::Value;
 use stanchion_kernel::json;
 use stanchion_limiter::{Fallback, Initial, InvalidLimit, Limit, LimitName, MAX_FILL, Rate};
-use stanchion_web::Callers;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Strict;
 use stanchion_web::json::not_null;
 use stanchion_web::problem::{Problem, ProblemKind};
+use stanchion_web::{Callers, ResponseShape};
 use utoipa::ToSchema;
 
 use super::own_limit::OwnLimit;
@@ -71,6 +71,11 @@ pub(crate) struct LimitInput {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false)]
     initial: Option<InitialView>,
+}
+
+/// Describes a limit that a client sends back.
+pub(super) fn response_shape() -> ResponseShape {
+    ResponseShape::new::<LimitView, LimitInput>(&["name", "source"])
 }
 
 /// Create or update a rate limit

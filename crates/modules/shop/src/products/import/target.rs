@@ -5,6 +5,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
+use serde_json::Value;
 use stanchion_catalog::{CatalogError, ImportedImages, Write};
 use stanchion_guard::Switch;
 use stanchion_importer::shop_file::{Format, Warning};
@@ -16,6 +17,7 @@ use stanchion_store::Tx;
 
 use super::to_catalog;
 use crate::Products;
+use crate::routes::response_shapes;
 
 /// The stock and the images of an import.
 pub(super) struct Target {
@@ -77,6 +79,11 @@ impl ImportTarget for Target {
 
     fn preview(&self) -> &Preview {
         &self.preview
+    }
+
+    fn remove_unknown_fields(&self, line: &mut Value) -> Result<Option<String>, CatalogError> {
+        let ignored = response_shapes::PRODUCT.remove_unknown(line)?;
+        Ok((!ignored.is_empty()).then(|| ignored.to_string()))
     }
 
     async fn store(

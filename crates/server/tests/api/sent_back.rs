@@ -1,0 +1,338 @@
+//! Responses that a client sends back, after a newer release has added a field to them.
+
+use std::collections::BTreeSet;
+
+use reqwest::{Method, Response, StatusCode};
+use serde_json::{Value, json};
+use stanchion::modules::api;
+use stanchion_testkit::in_repository;
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, Pending as _, World, header, id_of, merged};
+
+const IGNORED: &str = "ignored-fields";
+const PRODUCT: &str = "/v1/products/kit";
+
+/// The `PUT` routes whose body is never a response. All others must accept one.
+const STRICT: [&str; 6] = [
+    // These have a response with other fields than their body, or none.
+    "/v1/drill",
+    "/v1/limits/{name}/override",
+    "/v1/mitigations/{name}",
+    "/v1/switches/{name}",
+    // The `definition` in a response is the client's own text.
+    "/v1/schedules/{name}",
+    // A response has only the origin of the URL, which must not replace the URL.
+    "/v1/webhooks/{name}",
+];
+
+/// Fields that responses have gained since 0.2.0, which that release accepts or which a client gets only on request.
+const HARMLESS_TO_0_2: [(&str, &str); 2] = [
+    ("/v1/products/{product}", "/variants/*/lowest_prior_price"),
+    ("/v1/variants/{id}", "/lowest_prior_price"),
+];
+
+fn current_document() -> Value {
+    serde_json::from_str(&api(None).openapi()).unwrap()
+}
+
+/// Returns the paths whose `PUT` must accept a response.
+fn resources(document: &Value) -> Vec<&str> {
+    let mut resources = Vec::new();
+    for (path, item) in document["paths"].as_object().unwrap() {
+        if item.get("put").is_some() && !STRICT.contains(&path.as_str()) {
+            resources.push(path.as_str());
+        }
+    }
+    resources
+}
+
+/// Returns the fields in the responses to a resource's `GET` and `PUT`, as in `/variants/*/sale/price`.
+fn response_fields(document: &Value, resource: &str) -> BTreeSet<String> {
+    let mut fields = BTreeSet::new();
+    for method in ["get", "put"] {
+        let response = &document["paths"][resource][method]["responses"]["200"];
+        let schema = &response["content"]["application/json"]["schema"];
+        add_fields(document, schema, "", &mut fields);
+    }
+    fields
+}
+
+fn add_fields(document: &Value, schema: &Value, path: &str, fields: &mut BTreeSet<String>) {
+    if let Some(reference) = schema["$ref"].as_str() {
+        let target = document.pointer(&reference[1..]).unwrap();
+        add_fields(document, target, path, fields);
+    }
+    for keyword in ["items", "additionalProperties"] {
+        if let Some(item) = schema.get(keyword) {
+            add_fields(document, item, &format!("{path}/*"), fields);
+        }
+    }
+    for keyword in ["allOf", "anyOf", "oneOf"] {
+        for part in schema[keyword].as_array().into_iter().flatten() {
+            add_fields(document, part, path, fields);
+        }
+    }
+    for (name, field) in schema["properties"].as_object().into_iter().flatten() {
+        let path = format!("{path}/{name}");
+        add_fields(document, field, &path, fields);
+        fields.insert(path);
+    }
+}
+
+/// Returns the JSON Pointers of all objects in a value.
+fn objects(value: &Value, pointer: &str) -> Vec<String> {
+    let mut found = Vec::new();
+    if let Some(fields) = value.as_object() {
+        found.push(pointer.to_owned());
+        for (name, field) in fields {
+            found.extend(objects(field, &format!("{pointer}/{name}")));
+        }
+    }
+    for (index, item) in value.as_array().into_iter().flatten().enumerate() {
+        found.extend(objects(item, &format!("{pointer}/{index}")));
+    }
+    found
+}
+
+fn with_field(body: &Value, pointer: &str, name: &str) -> Value {
+    let mut body = body.clone();
+    body.pointer_mut(pointer).unwrap()[name] = json!({"text": "New"});
+    body
+}
+
+/// A server with a bundle that is on sale, so that its page has every kind of object that can be written.
+struct Shop {
+    world: World,
+    key: String,
+    variant: String,
+}
+
+impl Shop {
+    async fn start() -> Self {
+        let world = World::start().await;
+        let key = world.key(&Scope::ALL).await;
+        world.product(&key, "LAMP", "active").await;
+        // In these maps, the name of a view's marker is ordinary data.
+        let kit = json!({
+            "name": "Kit", "status": "active", "categories": ["lamps"],
+            "attributes": {"market": "ch"}, "private_attributes": {"locale": "fr"},
+            "variants": [{
+                "sku": "KIT", "options": {"locale": "de"}, "attributes": {"market": "at"}, "regular_price": 900,
+                "sale": {"price": 800}, "components": [{"sku": "LAMP", "quantity": 2}],
+            }],
+        });
+        let request = world.post_as(&key, "/v1/products").json(&kit);
+        let kit = request.fetch().created().await;
+        let variant = format!("/v1/variants/{}", id_of(&kit["variants"][0]));
+        Self {
+            world,
+            key,
+            variant,
+        }
+    }
+
+    /// Returns the URL of an example of a resource, and a body for it as a person would write it.
+    fn example<'a>(&'a self, resource: &'a str) -> (&'a str, Value) {
+        match resource {
+            "/v1/categories/{key}" => ("/v1/categories/lamps", json!({"name": "Lamps"})),
+            "/v1/limits/{name}" => (
+                "/v1/limits/mails",
+                json!({"rate": {"tokens": 1, "period_seconds": 60}, "burst": 5}),
+            ),
+            "/v1/locations/{code}" => (
+                "/v1/locations/berlin",
+                json!({"code": "berlin", "name": "Berlin", "priority": 1}),
+            ),
+            "/v1/products/{product}" => (PRODUCT, json!({"name": "Lamp kit", "version": 1})),
+            "/v1/search/synonyms" => (resource, json!({"groups": [["lamp", "light"]]})),
+            "/v1/shop" => (resource, json!({"currency": "EUR"})),
+            "/v1/stock-settings" => (resource, json!({"low_stock": 0})),
+            "/v1/variants/{id}" => (self.variant.as_str(), json!({"weight_grams": 700})),
+            _ => panic!("{resource} needs `accepts_response` and an example, or belongs in STRICT"),
+        }
+    }
+
+    async fn get(&self, path: &str) -> Value {
+        self.world.get_as(&self.key, path).fetch().ok().await
+    }
+
+    async fn put(&self, path: &str, body: &Value) -> Response {
+        let request = self.world.overwrite(Method::PUT, path);
+        request.bearer_auth(&self.key).json(body).fetch().await
+    }
+
+    /// Saves a body, and returns the names of the ignored fields.
+    async fn save(&self, path: &str, body: &Value) -> Option<String> {
+        let response = self.put(path, body).await;
+        let status = response.status();
+        let has_ignored = response.headers().contains_key(IGNORED);
+        let ignored = has_ignored.then(|| header(&response, IGNORED));
+        let text = response.text().await.unwrap();
+        assert!(status.is_success(), "{path} {body}: {text}");
+        ignored
+    }
+
+    /// Imports one line, and returns the first line of the report.
+    async fn import(&self, line: &Value) -> Value {
+        let request = self.world.post_as(&self.key, "/v1/catalog/import");
+        let request = request.header("content-type", "application/x-ndjson");
+        let report = request.body(line.to_string()).read_text().await;
+        serde_json::from_str(report.lines().next().unwrap()).unwrap()
+    }
+}
+
+#[tokio::test]
+async fn every_response_that_is_sent_back_can_have_unknown_fields_at_any_depth() {
+    let shop = Shop::start().await;
+    let document = current_document();
+    let mut checked = BTreeSet::new();
+    for resource in resources(&document) {
+        let (url, handwritten) = shop.example(resource);
+        assert_eq!(shop.save(url, &handwritten).await, None, "{url}");
+        let response = shop.get(url).await;
+        assert_eq!(shop.save(url, &response).await, None, "{url}");
+
+        let fields = response_fields(&document, resource);
+        for pointer in objects(&response, "") {
+            let path = pointer.replace("/0", "/*");
+            let prefix = format!("{path}/");
+            let is_map = !fields.iter().any(|field| field.starts_with(&prefix));
+            if is_map {
+                continue;
+            }
+            let newer = with_field(&shop.get(url).await, &pointer, "badge");
+            let ignored = shop.save(url, &newer).await;
+            assert_eq!(ignored, Some(format!("{path}/badge")), "{url}");
+            for marker in ["market", "locale"] {
+                let view = with_field(&response, &pointer, marker);
+                let expected = format!("{pointer}/{marker}");
+                shop.put(url, &view).invalid_at(&expected).await;
+            }
+            checked.insert(path);
+        }
+        // Each save of a limit counts as a change.
+        let revision = json!({"version": null, "updated_at": null});
+        let saved = merged(shop.get(url).await, &revision);
+        assert_eq!(saved, merged(response.clone(), &revision), "{url}");
+
+        // The synonyms have only one field, so their body cannot be told from a response.
+        if handwritten != response {
+            let typo = with_field(&handwritten, "", "nmae");
+            shop.put(url, &typo).invalid_at("/nmae").await;
+        }
+        let headers = &document["paths"][resource]["put"]["responses"]["200"]["headers"];
+        assert!(headers.get("Ignored-Fields").is_some(), "{resource}");
+    }
+    for path in ["/rate", "/variants/*/price/compare_at", "/components/*"] {
+        assert!(checked.contains(path), "{path} is not in {checked:?}");
+    }
+}
+
+#[tokio::test]
+async fn the_edits_in_a_page_with_unknown_fields_are_saved_or_rejected() {
+    let shop = Shop::start().await;
+    let url = "/v1/products/lamp-lamp";
+    let mut page = with_field(&shop.get(url).await, "", "badge");
+    page["attributes"]["badge"] = json!("New");
+    page["variants"][0]["stock"] = json!({"on_hand": 3});
+    assert_eq!(shop.save(url, &page).await.unwrap(), "/badge");
+    assert_eq!(shop.get(url).await["attributes"], page["attributes"]);
+    assert_eq!(shop.get("/v1/stock/LAMP").await["on_hand"], 3);
+
+    // No response has `stock`, so a field in it is the client's own.
+    page["variants"][0]["stock"] = json!({"on_hand": 5, "expected": 3, "locaton": "berlin"});
+    let pointer = "/variants/0/stock/locaton";
+    shop.put(url, &page).invalid_at(pointer).await;
+
+    let page = shop.get(PRODUCT).await;
+    let priced = merged(page.clone(), &json!({"price": 100}));
+    shop.put(PRODUCT, &priced).invalid_at("/price").await;
+    let item = &shop.get("/v1/products?limit=1").await["items"][0];
+    let url = format!("/v1/products/{}", id_of(item));
+    shop.put(&url, item).invalid_at("/variant").await;
+    let in_dollars = merged(page["variants"][0].clone(), &json!({"currency": "USD"}));
+    let refused = shop.put(&shop.variant, &in_dollars).await;
+    assert_eq!(refused.status(), StatusCode::UNPROCESSABLE_ENTITY);
+}
+
+#[tokio::test]
+async fn a_variant_is_recognized_in_a_handwritten_body() {
+    let shop = Shop::start().await;
+    let variant = with_field(&shop.get(PRODUCT).await["variants"][0], "", "badge");
+    let body = json!({"variants": [variant]});
+    let ignored = shop.save(PRODUCT, &body).await;
+    assert_eq!(ignored.unwrap(), "/variants/*/badge");
+    let typo = with_field(&body, "", "nmae");
+    shop.put(PRODUCT, &typo).invalid_at("/nmae").await;
+}
+
+#[tokio::test]
+async fn the_header_escapes_hostile_names_and_is_bounded() {
+    let shop = Shop::start().await;
+    let response = shop.get("/v1/shop").await;
+    let hostile = with_field(&response, "", "a\r\nSet-Cookie: ä, /*\0");
+    let ignored = shop.save("/v1/shop", &hostile).await.unwrap();
+    assert_eq!(ignored, "/a%0D%0ASet-Cookie%3A%20%C3%A4%2C%20~1%2A%00");
+
+    let mut crowded = response;
+    for number in 0..200 {
+        crowded[format!("{number}{}", "🏕".repeat(200))] = json!(1);
+    }
+    let ignored = shop.save("/v1/shop", &crowded).await.unwrap();
+    assert!(ignored.len() <= 1_005, "{ignored}");
+    assert!(ignored.ends_with(", ..."), "{ignored}");
+}
+
+#[tokio::test]
+async fn an_import_ignores_and_reports_the_unknown_fields_of_a_response() {
+    let shop = Shop::start().await;
+    let path = "/v1/catalog/export?complete=true";
+    let export = shop.world.get_as(&shop.key, path).read_text().await;
+    let kit = export.lines().find(|line| line.contains("KIT")).unwrap();
+    let kit: Value = serde_json::from_str(kit).unwrap();
+    assert_eq!(shop.import(&kit).await.get("warnings"), None);
+
+    let mut newer = with_field(&with_field(&kit, "", "badge"), "/variants/0/sale", "label");
+    newer["name"] = json!("Lamp kit");
+    let report = shop.import(&newer).await;
+    let warning = &report["warnings"][0];
+    assert_eq!(warning["kind"], "unknown_fields", "{report}");
+    assert_eq!(warning["example"], "/badge, /variants/*/sale/label");
+    assert_eq!(shop.get(PRODUCT).await["name"], "Lamp kit");
+
+    for (line, pointer) in [
+        (with_field(&kit, "", "locale"), "/locale"),
+        (
+            with_field(&kit, "/variants/0", "market"),
+            "/variants/0/market",
+        ),
+        (json!({"id": kit["id"], "nmae": "Kit"}), "/nmae"),
+    ] {
+        let report = shop.import(&line).await;
+        let error = &report["reason"]["invalid"][0];
+        assert_eq!(error["pointer"], pointer, "{report}");
+    }
+}
+
+/// Release 0.2.0 rejects every unknown field. Delete this test in 0.4, which no longer runs beside it.
+#[test]
+fn no_response_that_is_sent_back_has_a_field_that_0_2_rejects() {
+    let file = in_repository("compatibility/releases/0.2.0/openapi.json");
+    let released: Value = serde_json::from_str(&std::fs::read_to_string(file).unwrap()).unwrap();
+    let current = current_document();
+    let mut added = Vec::new();
+    for resource in resources(&released) {
+        let known = response_fields(&released, resource);
+        assert!(!known.is_empty(), "{resource}");
+        for field in response_fields(&current, resource).difference(&known) {
+            let (parent, _name) = field.rsplit_once('/').unwrap();
+            let parent = parent.trim_end_matches("/*");
+            let is_in_new_field = !parent.is_empty() && !known.contains(parent);
+            if !is_in_new_field && !HARMLESS_TO_0_2.contains(&(resource, field.as_str())) {
+                added.push(format!("{resource} has {field}"));
+            }
+        }
+    }
+    assert!(added.is_empty(), "see compatibility/README.md: {added:#?}");
+}
