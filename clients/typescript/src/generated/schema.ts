@@ -9266,6 +9266,8 @@ export interface operations {
             /** @description Updated category */
             200: {
                 headers: {
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -9275,6 +9277,8 @@ export interface operations {
             /** @description New category */
             201: {
                 headers: {
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -13205,6 +13209,8 @@ export interface operations {
                 headers: {
                     /** @description Current version of the limit */
                     ETag?: string;
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -13216,6 +13222,8 @@ export interface operations {
                 headers: {
                     /** @description Current version of the limit */
                     ETag?: string;
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -14403,6 +14411,8 @@ export interface operations {
             /** @description Updated location */
             200: {
                 headers: {
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -14412,6 +14422,8 @@ export interface operations {
             /** @description New location */
             201: {
                 headers: {
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -16439,6 +16451,8 @@ export interface operations {
                 headers: {
                     /** @description New version of the product */
                     ETag?: string;
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -19557,6 +19571,8 @@ export interface operations {
                 headers: {
                     /** @description Their version, for `If-Match` */
                     ETag?: string;
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -20102,6 +20118,8 @@ export interface operations {
             /** @description The shop */
             200: {
                 headers: {
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -20669,6 +20687,8 @@ export interface operations {
             /** @description The new settings */
             200: {
                 headers: {
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -21966,6 +21986,8 @@ export interface operations {
                 headers: {
                     /** @description New version of the variant */
                     ETag?: string;
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
