@@ -23,7 +23,8 @@ use crate::{BACKORDER_LIMIT, BadLine};
 const MAX_QUANTITY: i64 = 1_000_000_000_000;
 /// Number of option columns after which the empty ones are not recorded.
 const MAX_SLOTS: usize = 32;
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+/// The last minute of a day. A sale that ends in it lasts until midnight, because WooCommerce writes `23:59:59` for a whole day.
+const LAST_MINUTE: &str = "23:59";
 
 /// What the variants of a product need to know about it and about each other.
 pub(super) struct Family {
@@ -44,16 +45,35 @@ pub(super) fn source_id(row: &Row) -> Option<String> {
     Some(one_line(clip(row.text("id"), MAX_SKU))).filter(|id| !id.is_empty())
 }
 
-/// Reads the day of a cell such as `2030-03-16 23:59:59`, and returns the time `offset` after its start; `None` if it is invalid. The file
-/// does not name its time zone, so this is UTC.
-fn day(text: Option<&str>, offset: Duration) -> Option<Cell<Timestamp>> {
+/// Splits a cell such as `2030-03-16 18:00:00+02:00` into its day, its time and its offset from UTC. Missing parts are empty.
+fn date_parts(text: &str) -> (&str, &str, &str) {
+    let (day, rest) = text.split_once([' ', 'T']).unwrap_or((text, ""));
+    let (time, offset) = rest.split_at(rest.find(['Z', '+', '-']).unwrap_or(rest.len()));
+    (day, time.trim(), offset)
+}
+
+/// Reads the start or the end of a sale; `None` if it is invalid. A day without a time counts as a whole, and the default offset is UTC.
+fn sale_date(text: Option<&str>, is_end: bool) -> Option<Cell<Timestamp>> {
     let Some(text) = text.filter(|text| !text.is_empty()) else {
         return Some(text.map_or(Cell::Unknown, |_| Cell::Empty));
     };
-    let start: Timestamp = format!("{}T00:00:00Z", clip(text, 10)).parse().ok()?;
+    let (day, time, offset) = date_parts(text);
+    let (time, rest_of_day) = if is_end && (time.is_empty() || time.starts_with(LAST_MINUTE)) {
+        (LAST_MINUTE, Duration::from_mins(1))
+    } else if time.is_empty() {
+        ("0:00", Duration::ZERO)
+    } else {
+        (time, Duration::ZERO)
+    };
+    // WooCommerce omits the leading zero of the hour, and a spreadsheet may omit the seconds.
+    let (hour, rest) = time.split_once(':')?;
+    let (minute, second) = rest.split_once(':').unwrap_or((rest, "00"));
+    let offset = if offset.is_empty() { "Z" } else { offset };
+    let stated = format!("{day}T{hour:0>2}:{minute}:{second}{offset}");
+    let stated: Timestamp = stated.parse().ok()?;
     // Shops write 9999-12-31 for a sale without an end.
-    let time = start.saturating_add(offset).min(LAST_TIME);
-    (start >= Timestamp::default()).then_some(Cell::Filled(time))
+    let date = stated.saturating_add(rest_of_day).min(LAST_TIME);
+    (stated >= Timestamp::default()).then_some(Cell::Filled(date))
 }
 
 /// Whether a row allows backorders; `None` if it does not say.
@@ -190,13 +210,14 @@ impl Mapper {
         amount.map_or(Cell::Unknown, Cell::Filled)
     }
 
-    /// Reads the sale of WooCommerce, which includes the day on which it ends.
+    /// Reads the sale of WooCommerce.
     fn sale(&mut self, row: &Row) -> SaleCells {
         let price = self.optional(row, "sale price", row.get("sale_price"));
         if price == Cell::Unknown {
             return SaleCells::default();
         }
-        let dates = day(row.get("sale_start"), Duration::ZERO).zip(day(row.get("sale_end"), DAY));
+        let dates =
+            sale_date(row.get("sale_start"), false).zip(sale_date(row.get("sale_end"), true));
         let never_starts = |(start, end): &(Cell<Timestamp>, Cell<Timestamp>)| {
             let end = end.or(None);
             end > Some(self.now) && end <= start.or(None)
@@ -213,6 +234,16 @@ impl Mapper {
             self.warnings.add(row, "invalid_value", "date of the sale");
             return SaleCells::default();
         };
+        let lacks_offset = |text: &&str| {
+            let (day, _, offset) = date_parts(text);
+            !day.is_empty() && offset.is_empty()
+        };
+        let texts = [row.text("sale_start"), row.text("sale_end")];
+        if price != Cell::Empty
+            && let Some(text) = texts.into_iter().find(lacks_offset)
+        {
+            self.warnings.add(row, "sale_time_zone", text);
+        }
         SaleCells {
             price,
             starts_at,

@@ -327,6 +327,69 @@ fn an_seo_text_comes_from_the_plugin_that_has_one() {
 }
 
 #[test]
+fn a_sale_keeps_its_times_and_an_unknown_time_zone_is_reported() {
+    // The cells of the start and the end, their times in UTC, and the warning.
+    let zone = Some("sale_time_zone");
+    for (cells, expected, warning) in [
+        (
+            "2031-05-01 18:00:00,2031-05-01 20:00:00",
+            Some(["01T18:00", "01T20:00"]),
+            zone,
+        ),
+        (
+            "2031-05-01 9:30,2031-05-02 0:00",
+            Some(["01T09:30", "02T00:00"]),
+            zone,
+        ),
+        (
+            "2031-05-01 0:00:00,2031-05-01 23:59:59",
+            Some(["01T00:00", "02T00:00"]),
+            zone,
+        ),
+        (
+            "2031-05-01,2031-05-01",
+            Some(["01T00:00", "02T00:00"]),
+            zone,
+        ),
+        (
+            "2031-05-01T18:00:00Z,2031-05-01 23:59",
+            Some(["01T18:00", "02T00:00"]),
+            zone,
+        ),
+        (
+            "2031-05-01 18:00:00+02:00,2031-05-01 23:59:59-05:00",
+            Some(["01T16:00", "02T05:00"]),
+            None,
+        ),
+        (
+            "2031-05-01 20:00:00,2031-05-01 18:00:00",
+            None,
+            Some("invalid_value"),
+        ),
+        ("2031-05-01 6:00 PM,2031-05-02", None, Some("invalid_value")),
+    ] {
+        let header =
+            "Type,SKU,Name,Regular price,Sale price,Date sale price starts,Date sale price ends";
+        let file = format!("{header}\nsimple,A,Lamp,20,15,{cells}");
+        let sale = created(&file)[0].variants[0].fields.sale;
+        let expected =
+            expected.map(|times| times.map(|time| format!("2031-05-{time}:00Z").parse().ok()));
+        assert_eq!(
+            sale.map(|sale| [sale.starts_at, sale.ends_at]),
+            expected,
+            "{cells}"
+        );
+        let (_, report) = read(file.as_bytes(), "EUR").unwrap();
+        let mut kinds = report.warnings.iter().map(|warning| &*warning.kind);
+        assert_eq!(
+            kinds.find(|kind| *kind != "no_quantity"),
+            warning,
+            "{cells}"
+        );
+    }
+}
+
+#[test]
 fn proposals_keep_the_meaning_of_known_headers() {
     for (header, expected) in [
         ("Artikelnummer,Name,Veröffentlicht,Regulärer Preis", ""),
