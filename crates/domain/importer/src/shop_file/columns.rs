@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::LazyLock;
 
-use super::mapping::{Column, IGNORE, Mapping, propose, resembled_amount};
+use super::mapping::{Column, IGNORE, Mapping, names_regular_price, propose, resembled_amount};
 use super::unread::Unread;
 use super::{Format, ShopFileError, sheet};
 
@@ -247,7 +247,7 @@ impl Columns {
             Format::WooCommerce
                 if self.has(&["type"]) && !(self.has(&["sku"]) && self.has(&["name"])) =>
             {
-                "the file has only a part of WooCommerce's export: include both `SKU` and `Name`, or map `Type` to `ignore` for a list of prices or quantities"
+                "the file has only a part of WooCommerce's export: include both `SKU` and `Name` under these headers, or map `Type` to `ignore` for a list of prices or quantities"
             }
             Format::WooCommerce
                 if self.is_list()
@@ -256,10 +256,10 @@ impl Columns {
                         || !self.has(&["id", "sku"])
                         || !self.has(&VARIANT)) =>
             {
-                "the file looks like WooCommerce's, but does not tell products from variations: add the column `Type`, or map its columns"
+                "the file looks like WooCommerce's, but does not tell products from variations: add the column `Type` under this header, or map its columns"
             }
             Format::WooCommerce if self.has(&["summary"]) != self.has(&["description"]) => {
-                "the file has only a part of WooCommerce's description: add both `Short description` and `Description`, or neither"
+                "the file has only a part of WooCommerce's description: add both `Short description` and `Description`, or neither; if it has both, give them these headers"
             }
             _ => {
                 let mut unused = (0..self.headers.len()).filter(|at| !self.is_used(*at));
@@ -279,8 +279,10 @@ impl Columns {
         ShopFileError::Columns { reason, columns }
     }
 
-    /// Lists the columns for the user, with a proposal for each `undecided` one. No field is proposed for an export, because our CSV would
-    /// give its columns another meaning.
+    /// Lists the columns for the user, with proposals for the `undecided` ones, or for all if there are none.
+    ///
+    /// Users follow a proposal without checking it. So a column that resembles a price or a quantity gets a field or no proposal, but never
+    /// `ignore`.
     pub(super) fn described(&self, undecided: &BTreeSet<usize>) -> Vec<Column> {
         let is_export = self.format == Format::Shopify
             || !self.is_list()
@@ -289,12 +291,37 @@ impl Columns {
         let is_open = |at| undecided.is_empty() || undecided.contains(&at);
         let mut columns = propose(&self.headers, &self.stated, is_open);
         for (at, column) in columns.iter_mut().enumerate() {
-            if is_export || column.proposal.is_none() {
-                column.proposal = undecided.contains(&at).then(|| IGNORE.to_owned());
+            if undecided.contains(&at) {
+                column.proposal.take_if(|field| !self.can_add(at, field));
+                if column.proposal.is_none() && resembled_amount(&column.header).is_none() {
+                    column.proposal = Some(IGNORE.to_owned());
+                }
+            } else if is_export {
+                // Our CSV would give the columns of an export another meaning.
+                column.proposal = None;
             }
         }
         columns.retain(|column| !column.header.is_empty() || column.proposal.is_some());
         columns
+    }
+
+    /// Whether mapping an unread column keeps the format and all columns that are read.
+    fn can_add(&self, at: usize, field: &str) -> bool {
+        if self.format == Format::Stanchion {
+            return true;
+        }
+        let mut stated = self.stated.clone();
+        stated[at] = Some(field.to_owned());
+        let mapped = Self::named(self.format, &self.headers, &stated);
+        let is_lost = |other| self.is_used(other) && !mapped.is_used(other);
+        field != "sku" && mapped.is_used(at) && !(0..stated.len()).any(is_lost)
+    }
+
+    /// Finds the column that is stated to be `regular_price`, and whose header leaves no doubt of that.
+    pub(super) fn certain_regular_price(&self) -> Option<usize> {
+        let mut fields = self.stated.iter().map(Option::as_deref);
+        let at = fields.position(|field| field == Some("regular_price"))?;
+        names_regular_price(&self.headers[at]).then_some(at)
     }
 
     /// Whether the file has a field that the variants of a product share, besides the name.
@@ -350,6 +377,11 @@ impl Columns {
         if format == Format::WooCommerce {
             columns.fill_by_position();
             return columns.with_weight_unit().with_sale_dates();
+        }
+        if columns.has(&["price"])
+            && let Some(at) = columns.certain_regular_price()
+        {
+            columns.fields.insert(("compare_at", 0), at);
         }
         columns
     }

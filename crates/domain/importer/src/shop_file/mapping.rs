@@ -115,6 +115,11 @@ fn resembled_field(header: &str) -> Option<&'static str> {
     Some(field)
 }
 
+/// Whether a header can only mean the price without a reduction, so that a column `Price` beside it has what shoppers pay.
+pub(super) fn names_regular_price(header: &str) -> bool {
+    meaning("regular", header).is_some()
+}
+
 /// Prefers what a header means in WooCommerce, where `In stock?` only resembles a quantity.
 fn likely_field(header: &str) -> Option<&'static str> {
     match meaning("woocommerce", header) {
@@ -139,11 +144,12 @@ pub(super) fn propose(
     is_open: impl Fn(usize) -> bool,
 ) -> Vec<Column> {
     let mut taken: HashSet<&str> = known.iter().flatten().map(String::as_str).collect();
-    if taken.contains("price") {
-        taken.insert("regular_price");
-    }
+    let has_other_price =
+        taken.contains("price") || headers.iter().any(|header| names_regular_price(header));
     let column = |(at, header): (usize, &String)| {
+        let may_be_regular = !has_other_price || names_regular_price(header);
         let proposal = likely_field(header)
+            .filter(|field| *field != "regular_price" || may_be_regular)
             .filter(|field| is_open(at) && known[at].is_none() && taken.insert(field));
         Column {
             header: header.clone(),

@@ -110,14 +110,20 @@ impl<R: Read + Seek> Sheet<R> {
             .find(|column| !seen.insert(*column))
         {
             return Err(table.columns.refusal(format!(
-                "the file has the column `{twice}` twice: remove one, or map it to `ignore`"
+                "the file has the column `{twice}` twice: remove one, or map one to `ignore` if their headers differ"
             )));
         }
         let has = |name: &str| seen.iter().any(|column| *column == name);
         if has(PRICE) && has("regular_price") {
-            let reason =
-                "the columns `price` and `regular_price` both set the regular price: remove one";
-            return Err(table.columns.refusal(reason.to_owned()));
+            if has("sale_price") {
+                let reason = "the file has `price` beside `regular_price` and `sale_price`, which decide what shoppers pay: map `price` to `ignore`";
+                return Err(table.columns.refusal(reason.to_owned()));
+            }
+            // A column such as `New price` is meant to replace `price`, and not to be crossed out beside it.
+            if table.columns.certain_regular_price().is_none() {
+                let reason = "the columns `price` and `regular_price` both set the regular price: map `price` to `sale_price` if it has reduced prices, or else to `ignore`";
+                return Err(table.columns.refusal(reason.to_owned()));
+            }
         }
         // The export starts with a byte order mark, which becomes letters in front of the first header if it is read in another encoding.
         let first = table.columns.headers.first().map_or("", String::as_str);

@@ -23,6 +23,7 @@ macro_rules! on_both_databases {
     };
 }
 
+mod advice;
 mod concurrency;
 mod imports;
 mod later_files;

@@ -279,8 +279,10 @@ fn each_column_with_unexplained_numbers_gets_a_proposal() {
         ),
         ("sku,name,New\nA,Lamp,€5.00", "New=ignore"),
         ("sku,name,\nA,Lamp,17.00", "=ignore"),
-        ("Handle,Title,Price,New price\na,A,9,8", "New price=ignore"),
-        ("Handle,Title,Body (HTML),Price,Qty\na,A,,9,8", "Qty=ignore"),
+        (
+            "Handle,Title,Body (HTML),Price,Qty\na,A,,9,8",
+            "Qty=quantity",
+        ),
     ] {
         let error = if file.starts_with("sku") {
             Sheet::open(vec![std::io::Cursor::new(file)], &Mapping::default()).err()

@@ -9,7 +9,9 @@ use serde_json::Value;
 use stanchion_catalog::{
     Audience, Catalog, CatalogError, EditKind, Precondition, Product, ProductEdit, Write,
 };
-use stanchion_importer::shop_file::{Format, Mapping, Options, Reader, Sheet, detect};
+use stanchion_importer::shop_file::{
+    Format, Mapping, Options, Reader, Sheet, ShopFileError, detect,
+};
 use stanchion_importer::{
     ExportOptions, Gallery, ImportEvent, ImportOptions, ImportReport, ImportSummary, ImportTarget,
     Importer, Preview, Reason, StatedQuantity, StatedStock,
@@ -99,26 +101,36 @@ impl Subject {
     pub(crate) async fn import_files(
         &self,
         texts: &[&str],
-        mut options: ImportOptions,
+        options: ImportOptions,
     ) -> ImportReport {
+        let mapping = Mapping::default();
+        self.import_mapped(texts, &mapping, options).await.unwrap()
+    }
+
+    /// Like [`Subject::import_files`], but returns the reason why the files cannot be read with this mapping.
+    pub(crate) async fn import_mapped(
+        &self,
+        texts: &[&str],
+        mapping: &Mapping,
+        mut options: ImportOptions,
+    ) -> Result<ImportReport, ShopFileError> {
         let (events, _) = mpsc::channel(1);
         let files = texts
             .iter()
             .map(|text| Cursor::new((*text).to_owned()))
             .collect();
-        let mapping = Mapping::default();
         let currency = "EUR".to_owned();
         options.currency = Some(currency.clone());
         let importer = &self.importer;
-        if detect(texts[0].as_bytes(), &mapping).unwrap() == Some(Format::Stanchion) {
-            let sheet = Sheet::open(files, &mapping).unwrap();
+        if detect(texts[0].as_bytes(), mapping)? == Some(Format::Stanchion) {
+            let sheet = Sheet::open(files, mapping)?;
             let import = importer.import_sheet(sheet, self.target(), options, events);
-            return import.await.unwrap();
+            return Ok(import.await.unwrap());
         }
         let now = self.store.clock().now();
-        let reader = Reader::open(files, &mapping, &Options { currency, now }).unwrap();
+        let reader = Reader::open(files, mapping, &Options { currency, now })?;
         let import = importer.import_shop_file(reader, self.target(), options, events);
-        import.await.unwrap()
+        Ok(import.await.unwrap())
     }
 
     fn target(&self) -> Arc<dyn ImportTarget> {

@@ -49,7 +49,7 @@ pub(super) const PREFIXED: [(&str, Part, &str); 5] = [
     ("variant_attribute:", Variant, "attributes"),
     ("variant_private:", Variant, "private_attributes"),
 ];
-/// Another header for `regular_price`, which price lists often have.
+/// Another header for `regular_price`, which price lists often have. If a file has both, this one is the price that shoppers pay.
 pub(super) const PRICE: &str = "price";
 
 /// Returns the usual spelling of a header; `None` if it is not one of ours. The name of an option or an attribute keeps its case.

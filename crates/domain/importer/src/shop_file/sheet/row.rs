@@ -283,10 +283,8 @@ impl SheetRow {
             cell.parse::<Timestamp>().map_err(|_| message.to_owned())
         };
         let price = self.cell(errors, PRICE, amount).or(None);
-        let regular = self
-            .cell(errors, "regular_price", amount)
-            .or(None)
-            .or(price);
+        let stated_regular = self.cell(errors, "regular_price", amount).or(None);
+        let regular = stated_regular.max(price);
         if regular.is_some() && regular != current.map(|old| old.regular_price) {
             patch["regular_price"] = json!(regular);
         }
@@ -300,6 +298,14 @@ impl SheetRow {
             starts_at: self.cell(errors, "sale_starts_at", time),
             ends_at: self.cell(errors, "sale_ends_at", time),
         };
+        // Beside a column for the regular price, `price` is what shoppers pay.
+        if let Some(paid) = price.filter(|_| self.get("regular_price").is_some()) {
+            sale_cells.price = if price < regular {
+                Cell::Filled(paid)
+            } else {
+                Cell::Empty
+            };
+        }
         let old_sale = current.and_then(|old| old.sale);
         // A public export has no date columns and omits a sale that is not below the regular price, so its empty cell is not an edit.
         let is_omitted = current.is_some_and(|old| {
@@ -322,6 +328,9 @@ impl SheetRow {
         }
         if sale_cells.is_overruled(old_sale, now) {
             return Some("kept_sale");
+        }
+        if stated_regular > Some(0) && stated_regular < price {
+            return Some("low_compare_at");
         }
         let sale = sale?;
         let regular = regular.or(current.map(|old| old.regular_price))?;
