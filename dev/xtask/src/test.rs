@@ -86,7 +86,13 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     };
 
     let in_default_build = nextest.list(&default_build, &[ALL])?;
-    let ignored = nextest.list(&default_build, &[IGNORED])?;
+    let mut ignored = nextest.list(&default_build, &[IGNORED])?;
+    if with_fast && std::env::var_os("STANCHION_DATA").is_none() {
+        for test in nextest.list(&default_build, &[IGNORED, DATA])? {
+            eprintln!("test {test} ... ignored, needs STANCHION_DATA");
+            ignored.remove(&test);
+        }
+    }
     let slow = nextest.list(&default_build, &[IGNORED, SLOW])?;
     // A slow test can need any feature, such as `s3`, without saying so in a `cfg`.
     let needs_features = |test: &String| slow.contains(test) && has_features(package_of(test));
@@ -149,6 +155,7 @@ fn build_with_features(packages: &[&str], with_slow: bool) -> Option<Vec<String>
 const ALL: &str = "--run-ignored=all";
 const IGNORED: &str = "--run-ignored=only";
 const SLOW: &str = "--profile=slow";
+const DATA: &str = "--profile=data";
 
 /// Runs cargo-nextest with the tools and the PostgreSQL server of the tests.
 struct Nextest<'a> {

@@ -1,4 +1,5 @@
-//! Recordings of real OpenTelemetry SDKs. They are not in the repository: without `STANCHION_DATA`, these tests check nothing.
+//! Recordings of real OpenTelemetry SDKs. They are not in the repository, so `cargo xtask test` runs these tests only with
+//! `STANCHION_DATA`. `CONTRIBUTING.md` says where they come from.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -14,12 +15,13 @@ use crate::files::{explain_recording, recording};
 
 /// Calls a function with the name, the label and the telemetry of each recording.
 fn for_each_recording(set: &str, check: impl Fn(&str, &Value, Batch)) {
-    let Some(data) = std::env::var_os("STANCHION_DATA").map(PathBuf::from) else {
-        return;
-    };
-    let labels = std::fs::read(data.join(format!("rca/{set}/labels.json"))).unwrap();
+    let data = std::env::var_os("STANCHION_DATA")
+        .expect("this test needs STANCHION_DATA; see \"Real data\" in CONTRIBUTING.md");
+    let directory = PathBuf::from(data).join("rca").join(set);
+    let labels = std::fs::read(directory.join("labels.json"))
+        .unwrap_or_else(|error| panic!("cannot read the labels in {directory:?}: {error}"));
     for (name, label) in serde_json::from_slice::<BTreeMap<String, Value>>(&labels).unwrap() {
-        let path = data.join(format!("rca/{set}/{name}.jsonl.xz"));
+        let path = directory.join(format!("{name}.jsonl.xz"));
         let text = Command::new("xz").arg("-dc").arg(path).output().unwrap();
         let mut batch = Batch::default();
         assert!(read_json(&text.stdout[..], &mut batch).unwrap());
@@ -28,7 +30,7 @@ fn for_each_recording(set: &str, check: impl Fn(&str, &Value, Batch)) {
 }
 
 #[test]
-#[ignore = "needs xz"]
+#[ignore = "needs STANCHION_DATA and xz"]
 fn each_recording_has_its_cause_with_and_without_the_onset() {
     for_each_recording("otel-shop", |name, label, batch| {
         let mut recording = recording(batch).unwrap();
@@ -67,7 +69,7 @@ fn each_recording_has_its_cause_with_and_without_the_onset() {
 }
 
 #[test]
-#[ignore = "needs xz"]
+#[ignore = "needs STANCHION_DATA and xz"]
 fn a_fault_without_a_rule_shows_its_fact_and_claims_no_cause() {
     for_each_recording("new-faults", |name, label, batch| {
         let incident = explain_recording(&recording(batch).unwrap());
@@ -93,7 +95,7 @@ fn a_fault_without_a_rule_shows_its_fact_and_claims_no_cause() {
 }
 
 #[test]
-#[ignore = "needs xz"]
+#[ignore = "needs STANCHION_DATA and xz"]
 fn each_recorded_fault_opens_one_incident() {
     for_each_recording("otel-shop", |name, label, batch| {
         for [gateway, others] in [[0, 0], [12, 12], [0, 60], [60, 0]] {
