@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use metrics::gauge;
 use stanchion_store::{Store, StoreError};
+use stanchion_web::FailureLog;
 
 use crate::backup::last;
 use crate::secret;
@@ -12,10 +13,9 @@ const INTERVAL: Duration = Duration::from_secs(30);
 
 /// Runs in every server.
 pub(crate) async fn run(store: Store) {
+    let mut log = FailureLog::new("read the time of the last backup");
     loop {
-        if let Err(error) = observe(&store).await {
-            tracing::debug!(%error, "cannot read the time of the last backup");
-        }
+        log.record(observe(&store).await);
         tokio::time::sleep(INTERVAL).await;
     }
 }

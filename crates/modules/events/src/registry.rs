@@ -14,6 +14,7 @@ use axum::http::HeaderMap;
 use stanchion_brokers::{BrokerError, Endpoint, Settings, SigningKey};
 use stanchion_http_client::AddressPolicy;
 use stanchion_store::StoreError;
+use stanchion_web::FailureLog;
 use tokio::sync::{Mutex, Notify};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -207,6 +208,7 @@ impl Registry {
     pub(crate) async fn run(&self, stop: &CancellationToken) {
         let mut tasks = JoinSet::new();
         let mut started = Vec::<Arc<Webhook>>::new();
+        let mut log = FailureLog::new("read the webhooks");
         let follow = async {
             loop {
                 started.retain(|webhook| !webhook.retired.is_cancelled());
@@ -218,10 +220,8 @@ impl Registry {
                     }
                 }
                 let changed = timeout(REFRESH_INTERVAL, self.changed.notified()).await;
-                if changed.is_err()
-                    && let Err(error) = self.refresh().await
-                {
-                    tracing::debug!(%error, "cannot read the webhooks");
+                if changed.is_err() {
+                    log.record(self.refresh().await);
                 }
             }
         };

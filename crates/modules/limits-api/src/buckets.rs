@@ -11,7 +11,7 @@ use stanchion_limiter::backend::{
 use stanchion_limiter::lease::Terms;
 use stanchion_limiter::registration::{RENEW_EVERY, Registration};
 use stanchion_limiter::{Limit, LimiterError, ServerCount};
-use stanchion_web::Host;
+use stanchion_web::{FailureLog, Host};
 
 use crate::settings::{BackendWord, LimiterSection};
 
@@ -145,11 +145,10 @@ impl SharedBuckets {
             return;
         };
         let mut ticks = tokio::time::interval(RETURN_EVERY);
+        let mut log = FailureLog::new("return expiring leases");
         loop {
             ticks.tick().await;
-            if let Err(error) = leased.give_back_ending().await {
-                tracing::debug!(%error, "cannot return expiring leases");
-            }
+            log.record(leased.give_back_ending().await);
         }
     }
 

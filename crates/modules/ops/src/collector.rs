@@ -13,6 +13,7 @@ use stanchion_kernel::observe::Dependency;
 use stanchion_kernel::settings::{Secret, ServerUrl};
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Backend, Postgres};
+use stanchion_web::FailureLog;
 
 use crate::Incidents;
 use crate::ops::Ops;
@@ -69,19 +70,17 @@ pub(crate) async fn save(incidents: &Incidents) {
 }
 
 async fn close_abandoned(incidents: Incidents) {
+    let mut log = FailureLog::new("close the incidents of stopped servers");
     loop {
         tokio::time::sleep(CLOSE_INTERVAL).await;
-        if let Err(error) = incidents.close_abandoned().await {
-            tracing::debug!(%error, "cannot close the incidents of stopped servers");
-        }
+        log.record(incidents.close_abandoned().await);
     }
 }
 
 async fn probe(postgres: Postgres) {
+    let mut log = FailureLog::new("measure the round trip to the database");
     loop {
-        if let Err(error) = postgres.probe().await {
-            tracing::debug!(%error, "cannot measure the round trip to the database");
-        }
+        log.record(postgres.probe().await);
         tokio::time::sleep(INTERVAL).await;
     }
 }

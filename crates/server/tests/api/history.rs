@@ -68,7 +68,7 @@ impl Shop {
     }
 
     async fn finish(&self) {
-        while self.world.products.continue_actions().await {}
+        while self.world.products.continue_actions().await.unwrap() {}
     }
 
     /// Runs an action to its end, and returns it with its `skips`.

@@ -4,6 +4,7 @@ mod alerts;
 mod audits;
 mod backup;
 mod bulk_changes;
+mod busy_database;
 mod check;
 mod cleanup;
 mod commands;

@@ -16,6 +16,7 @@ use stanchion_guard::Switch;
 use stanchion_kernel::Uuid;
 use stanchion_stock::{Refusal, StockError, StockRow};
 use stanchion_store::{StoreError, Tx};
+use stanchion_web::FailureLog;
 
 use super::save::stale;
 use super::{ATTEMPTS, Products, WriteOff};
@@ -27,8 +28,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 impl Products {
     /// Works on the unfinished actions, forever. Several servers can do so at the same time.
     pub(crate) async fn run_actions(&self) {
+        let mut log = FailureLog::new("look for unfinished actions");
         loop {
-            if !self.continue_actions().await {
+            if log.record(self.continue_actions().await) != Some(true) {
                 let started = self.shared.action_started.notified();
                 let _poll_is_due = tokio::time::timeout(POLL_INTERVAL, started).await;
             }
@@ -42,7 +44,10 @@ impl Products {
 
     /// Applies the next batch of each unfinished action, so that a long one does not delay a short one. Returns whether any of them has
     /// made progress. They wait while the switch `read-only` is enabled.
-    pub async fn continue_actions(&self) -> bool {
+    ///
+    /// # Errors
+    /// If the actions cannot be read. The error of a single action is only logged.
+    pub async fn continue_actions(&self) -> Result<bool, StoreError> {
         if self
             .host()
             .guard
@@ -50,19 +55,9 @@ impl Products {
             .switch(&Switch::ReadOnly)
             .is_enabled
         {
-            return false;
+            return Ok(false);
         }
-        let runs = self
-            .catalog
-            .unfinished_runs()
-            .await
-            .unwrap_or_else(|error| {
-                // The change feed already reports an outage, which this would repeat every second.
-                if !error.is_transient() {
-                    tracing::warn!(%error, "cannot look for unfinished actions");
-                }
-                Vec::new()
-            });
+        let runs = self.catalog.unfinished_runs().await?;
         let mut has_progress = false;
         for run in runs {
             let action = run.action.id;
@@ -77,7 +72,7 @@ impl Products {
                 }
             }
         }
-        has_progress
+        Ok(has_progress)
     }
 
     async fn continue_run(&self, mut run: Run) -> Result<(), ShopError> {

@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use stanchion_web::FailureLog;
+
 use super::Inner;
 
 const SERVICE: &str = "search";
@@ -24,10 +26,9 @@ pub(super) async fn watch(search: Arc<Inner>) {
         }
         tokio::time::sleep(CHECK_INTERVAL).await;
     }
+    let mut log = FailureLog::new("announce the search index");
     loop {
-        if let Err(error) = store.send_heartbeat(SERVICE, HEARTBEAT_LIFETIME).await {
-            tracing::debug!(%error, "cannot announce the search index");
-        }
+        log.record(store.send_heartbeat(SERVICE, HEARTBEAT_LIFETIME).await);
         tokio::time::sleep(HEARTBEAT_INTERVAL).await;
     }
 }

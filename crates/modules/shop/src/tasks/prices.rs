@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use stanchion_catalog::Catalog;
+use stanchion_web::FailureLog;
 
 /// Interval at which each server looks for sales that have started or ended.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -11,17 +12,11 @@ const INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) async fn follow_sales(catalog: Catalog) {
     let mut ticks = tokio::time::interval(INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut log = FailureLog::new("apply the dates of sales");
     loop {
         ticks.tick().await;
-        loop {
-            match catalog.apply_sale_dates().await {
-                Ok(0) => break,
-                Ok(products) => tracing::debug!(products, "applied the dates of sales"),
-                Err(error) => {
-                    tracing::warn!(%error, "cannot apply the dates of sales");
-                    break;
-                }
-            }
+        while let Some(products @ 1..) = log.record(catalog.apply_sale_dates().await) {
+            tracing::debug!(products, "applied the dates of sales");
         }
     }
 }

@@ -7,6 +7,7 @@ use metrics::gauge;
 use stanchion_catalog::{Catalog, CatalogError};
 use stanchion_kernel::Uuid;
 use stanchion_store::Store;
+use stanchion_web::FailureLog;
 
 use crate::CatalogCache;
 
@@ -19,11 +20,10 @@ const INTERVAL: Duration = Duration::from_secs(2);
 pub(crate) async fn watch((store, catalog): (Store, Catalog)) {
     let count = gauge!("stanchion_catalog_unreadable_products");
     let mut purged = BTreeSet::new();
+    let mut log = FailureLog::new("purge unreadable products");
     loop {
         count.set(catalog.known_unreadable().len() as f64);
-        if let Err(error) = purge_changes(&store, &catalog, &mut purged).await {
-            tracing::debug!(%error, "cannot purge unreadable products");
-        }
+        log.record(purge_changes(&store, &catalog, &mut purged).await);
         tokio::time::sleep(INTERVAL).await;
     }
 }

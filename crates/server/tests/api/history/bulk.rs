@@ -37,7 +37,7 @@ async fn a_bulk_change_reaches_each_product_once(shop: Shop) {
             .expect_json(StatusCode::ACCEPTED)
     };
     let action = start().await;
-    assert!(shop.world.products.continue_actions().await);
+    assert!(shop.world.products.continue_actions().await.unwrap());
     assert_eq!(
         shop.last_action().await["progress"],
         json!({"total": 150, "done": 100, "skipped": 0, "finished": false})
@@ -218,7 +218,7 @@ async fn a_canceled_change_ends_where_it_is_and_can_be_undone(shop: Shop) {
     let import = shop.last_action().await;
     assert_eq!(cancel(&import).status().await, 404);
     assert_eq!(shop.post("/v1/actions", &body).status().await, 202);
-    assert!(shop.world.products.continue_actions().await);
+    assert!(shop.world.products.continue_actions().await.unwrap());
     let catalog = shop.world.products.catalog();
     let on_another_server = catalog.unfinished_runs().await.unwrap().remove(0);
 
