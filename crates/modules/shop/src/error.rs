@@ -104,6 +104,15 @@ impl ShopError {
         matches!(self.of_store(), Some(StoreError::Conflict(_)))
     }
 
+    /// Whether a queue was full, or a wait for the database or the stock has timed out.
+    pub(crate) fn is_busy(&self) -> bool {
+        matches!(self, Self::Stock(StockError::Busy { .. }))
+            || matches!(
+                self.of_store(),
+                Some(StoreError::Busy(_) | StoreError::StatementTimeout)
+            )
+    }
+
     /// Whether the connection was lost during the commit.
     pub(crate) fn is_lost(&self) -> bool {
         matches!(self.of_store(), Some(StoreError::CommitUnknown(_)))

@@ -1,6 +1,7 @@
 //! Writes of products, and the rules that all writes to the catalog share.
 
 pub(crate) mod actions;
+mod bulk_work;
 mod categories;
 mod deletions;
 pub(crate) mod import;

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::TryFutureExt as _;
 use stanchion_catalog::Status;
 use stanchion_kernel::{Author, Uuid};
 use stanchion_stock::{
@@ -11,6 +12,7 @@ use stanchion_stock::{
     Location, LocationEdit, Locations, Refusal, Release, Reservation, Reserve, Return, Short,
     State, Stock, StockError, StockRow, Transaction, Transfer,
 };
+use stanchion_store::Tx;
 use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::error::{ShopError, UnservedLine};
@@ -188,13 +190,31 @@ impl Sales {
     /// # Errors
     /// Errors of the database; a part of the counts may be stored. An unknown commit is not repeated, because that could undo a shipment.
     pub async fn count(&self, counts: &[Count]) -> Result<Vec<Option<Counted>>, ShopError> {
+        let begin = || self.products.begin().err_into();
+        self.count_with(counts, begin).await
+    }
+
+    /// Like [`Sales::count`], but waits longer for the database. Repeating the whole call instead could undo a shipment.
+    pub(crate) async fn count_in_bulk(
+        &self,
+        counts: &[Count],
+    ) -> Result<Vec<Option<Counted>>, ShopError> {
+        self.count_with(counts, || self.products.begin_bulk()).await
+    }
+
+    async fn count_with<F: Future<Output = Result<Tx, ShopError>>>(
+        &self,
+        counts: &[Count],
+        begin: impl Fn() -> F,
+    ) -> Result<Vec<Option<Counted>>, ShopError> {
         self.products.check_writable()?;
         let mut results = vec![None; counts.len()];
         let mut open: Vec<_> = counts.iter().zip(&mut results).collect();
         let mut attempts = 1..ATTEMPTS;
         let mut until = None;
         loop {
-            match self.try_count(&mut open).await {
+            let tx = begin().await?;
+            match self.try_count(tx, &mut open).await {
                 Err(error) if error.is_conflict() && attempts.next().is_some() => {
                     tracing::debug!(%error, "retrying stock counts");
                     continue;
@@ -212,10 +232,10 @@ impl Sales {
     /// Sets the result of each count. Those whose variant another client has locked remain in `open`.
     async fn try_count(
         &self,
+        mut tx: Tx,
         open: &mut Vec<(&Count, &mut Option<Counted>)>,
     ) -> Result<(), ShopError> {
         let catalog = self.products.catalog();
-        let mut tx = self.products.begin().await?;
         let mut skus: Vec<&str> = open.iter().map(|(count, _)| &*count.sku).collect();
         let locked = catalog.lock_skus(&mut tx, &skus, false).await?;
         let locked: HashSet<String> = locked.into_iter().collect();

@@ -10,7 +10,7 @@ use stanchion_catalog::{Catalog, CatalogError, CategoryEdit, ProductInput, View}
 use stanchion_kernel::{Entropy, Uuid};
 use stanchion_shop::{Products, Sales, ShopError};
 use stanchion_stock::{
-    Adjust, Configure, Confirm, DEFAULT_LOCATION, Line, Lines, LocationEdit, Refusal,
+    Adjust, Configure, Confirm, DEFAULT_LOCATION, Invalid, Line, Lines, LocationEdit, Refusal,
     ReservationFilter, Reserve, Stock, StockError, Transfer,
 };
 use stanchion_web::auth::{ApiKey, NameSet, Scope};
@@ -67,6 +67,7 @@ pub(crate) async fn prepare(products: &Products, keys: &Keys) -> anyhow::Result<
     Ok((new_key(keys, scopes).await?, is_new))
 }
 
+/// Each step skips what an earlier attempt has done, so it can be repeated on a busy machine.
 async fn fill(shop: &Products) -> anyhow::Result<()> {
     let catalog = shop.catalog();
     // The amounts are made up, so they can be in any currency that the shop has already chosen.
@@ -74,30 +75,30 @@ async fn fill(shop: &Products) -> anyhow::Result<()> {
     let currency = currency.as_deref().unwrap_or(demo::CURRENCY);
     let products: Vec<_> = demo::products(demo::SEED, demo::VARIANTS).collect();
     let variants = variants_by_serial(&products);
-    add_categories(catalog)
+    shop.retry_while_busy(|| add_categories(catalog))
         .await
         .context("cannot add the demo categories")?;
     for batch in products.chunks(BATCH) {
-        add_products(catalog, batch, currency)
+        shop.retry_while_busy(|| add_products(catalog, batch, currency))
             .await
             .context("cannot fill the demo catalog")?;
     }
-    add_locations(shop)
+    shop.retry_while_busy(|| add_locations(shop))
         .await
         .context("cannot add the demo locations")?;
-    add_stock(shop.stock(), &variants)
+    add_stock(shop, &variants)
         .await
         .context("cannot add the demo stock")?;
-    add_orders(shop.stock(), &variants)
+    shop.retry_while_busy(|| add_orders(shop.stock(), &variants))
         .await
         .context("cannot add the demo orders")?;
-    add_bundle(shop, currency)
+    shop.retry_while_busy(|| add_bundle(shop, currency))
         .await
         .context("cannot add the demo bundle")?;
-    feature(catalog, &products)
+    shop.retry_while_busy(|| feature(catalog, &products))
         .await
         .context("cannot feature demo products")?;
-    view(catalog, products.iter().step_by(VIEWED).collect()).await?;
+    view(shop, products.iter().step_by(VIEWED).collect()).await?;
     tracing::info!(products = products.len(), "filled the demo catalog");
     Ok(())
 }
@@ -165,7 +166,7 @@ async fn add_locations(shop: &Products) -> Result<(), ShopError> {
     Ok(())
 }
 
-async fn add_bundle(shop: &Products, currency: &str) -> anyhow::Result<()> {
+async fn add_bundle(shop: &Products, currency: &str) -> Result<(), ShopError> {
     let (bundle, parts) = demo::bundle();
     let mut bundle = json!(bundle);
     bundle["variants"][0]["components"] = parts
@@ -177,12 +178,12 @@ async fn add_bundle(shop: &Products, currency: &str) -> anyhow::Result<()> {
         | Err(ShopError::Catalog(CatalogError::SkuTaken { .. } | CatalogError::SlugTaken { .. })) => {
             Ok(())
         }
-        Err(error) => Err(error.into()),
+        Err(error) => Err(error),
     }
 }
 
 /// Creates the category tree. The categories of a level are written concurrently, so that they share a commit.
-async fn add_categories(catalog: &Catalog) -> anyhow::Result<()> {
+async fn add_categories(catalog: &Catalog) -> Result<(), CatalogError> {
     for level in demo::tree() {
         let puts = level
             .into_iter()
@@ -220,19 +221,15 @@ enum Fate {
 }
 
 /// Adds 20 to 219 units of each SKU that has no stock movement yet.
-async fn add_stock(stock: &Stock, variants: &[(&Product, &Variant)]) -> Result<(), StockError> {
+async fn add_stock(shop: &Products, variants: &[(&Product, &Variant)]) -> Result<(), ShopError> {
     let amounts = Entropy::seeded(demo::SEED);
     let stocked = variants
         .iter()
         .enumerate()
         .map(|(index, (product, variant))| {
             let delivered = 20 + i64::try_from(amounts.below(200)).unwrap_or_default();
-            stock_sku(
-                stock,
-                &variant.sku,
-                delivered,
-                fate(index, product, delivered),
-            )
+            let fate = fate(index, product, delivered);
+            shop.retry_while_busy(move || stock_sku(shop.stock(), &variant.sku, delivered, fate))
         });
     stream::iter(stocked)
         .buffer_unordered(BATCH)
@@ -259,7 +256,7 @@ fn fate(index: usize, product: &Product, delivered: i64) -> Option<Fate> {
 }
 
 /// Adds paid orders of two variants each. An interrupted fill finds its orders by their references.
-async fn add_orders(stock: &Stock, variants: &[(&Product, &Variant)]) -> anyhow::Result<()> {
+async fn add_orders(stock: &Stock, variants: &[(&Product, &Variant)]) -> Result<(), StockError> {
     let in_stock = variants
         .iter()
         .enumerate()
@@ -282,7 +279,7 @@ async fn add_orders(stock: &Stock, variants: &[(&Product, &Variant)]) -> anyhow:
                 quantity,
             });
             let reserve = Reserve {
-                lines: Lines::new(lines.collect())?,
+                lines: Lines::new(lines.collect()).map_err(Invalid::from)?,
                 locations: Vec::new(),
                 ttl: None,
                 reference: filter.reference,
@@ -353,7 +350,8 @@ async fn stock_sku(
 }
 
 /// Counts views of products. The second product has half as many as the first one, and the third product a third.
-async fn view(catalog: &Catalog, products: Vec<&Product>) -> anyhow::Result<()> {
+async fn view(shop: &Products, products: Vec<&Product>) -> anyhow::Result<()> {
+    let catalog = shop.catalog();
     let views = ids_of(catalog, products).await?.into_iter().enumerate();
     let views = views.flat_map(|(rank, product)| {
         let view = View {
@@ -363,7 +361,7 @@ async fn view(catalog: &Catalog, products: Vec<&Product>) -> anyhow::Result<()> 
         std::iter::repeat_n(view, MAX_VIEWS / (rank + 1))
     });
     let mut counted = stream::iter(views)
-        .map(|view| catalog.count_view(view))
+        .map(|view| shop.retry_while_busy(move || catalog.count_view(view)))
         .buffer_unordered(BATCH);
     while let Some(outcome) = counted.next().await {
         outcome.context("cannot count the demo views")?;

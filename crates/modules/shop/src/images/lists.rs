@@ -75,7 +75,7 @@ impl Products {
         }
         if !dry_run {
             if !changed.is_empty() {
-                let mut tx = self.host().store.begin().await?;
+                let mut tx = self.begin_bulk().await?;
                 self.catalog().put_image_lists(&mut tx, &changed).await?;
                 for jobs in new_jobs.chunks(MAX_BULK) {
                     let jobs = jobs.to_vec();

@@ -24,7 +24,7 @@ impl Target {
                 results.extend(counted);
             } else {
                 // Without a result, another client has just deleted or renamed the variant.
-                let counted = sales.count(counts).await.map_err(to_catalog)?;
+                let counted = sales.count_in_bulk(counts).await.map_err(to_catalog)?;
                 results.extend(
                     counted
                         .into_iter()
@@ -87,11 +87,17 @@ impl Target {
             return Ok(false);
         }
         // Unlike a quantity, a limit need not commit with its variant, because the next import sets a missing one.
-        let sales = Sales::new(self.products.clone());
-        for limit in limits {
-            sales.configure(limit).await.map_err(to_catalog)?;
+        for limit in &limits {
+            self.configure(limit).await?;
         }
         Ok(true)
+    }
+
+    async fn configure(&self, limit: &Configure) -> Result<StockRow, CatalogError> {
+        let sales = Sales::new(self.products.clone());
+        let configure = || sales.configure(limit.clone());
+        let configured = self.products.retry_while_busy(configure).await;
+        configured.map_err(to_catalog)
     }
 
     /// Reads the stock of the changed and removed variants, by the SKUs that they have before the write.
@@ -151,7 +157,6 @@ impl Target {
             .rows(stocks.iter().map(|stock| stock.sku.clone()).collect())
             .await?;
         let rows: HashMap<_, _> = rows.iter().map(|row| (&row.sku, row)).collect();
-        let sales = Sales::new(self.products.clone());
         let mut results = Vec::new();
         for stock in stocks {
             let row = rows.get(&stock.sku).copied();
@@ -162,12 +167,10 @@ impl Target {
                 Some(_) if !self.can_write_stock => {
                     self.check_stock_scope("/backorder_limit").map(|()| false)
                 }
-                Some(limit) if !self.dry_run => {
-                    match sales.configure(limit).await.map_err(to_catalog) {
-                        Err(error @ CatalogError::Store(_)) => return Err(error),
-                        result => result.map(|_| true),
-                    }
-                }
+                Some(limit) if !self.dry_run => match self.configure(&limit).await {
+                    Err(error @ CatalogError::Store(_)) => return Err(error),
+                    result => result.map(|_| true),
+                },
                 limit => Ok(limit.is_some()),
             });
         }
