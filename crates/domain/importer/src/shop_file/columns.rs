@@ -287,8 +287,13 @@ impl Columns {
         let is_export = self.format == Format::Shopify
             || !self.is_list()
             || self.has(&["published", "visibility"]);
+        // Without its dates, a sale would start now and never end.
+        let is_unread_date = |at: usize| {
+            let field = meaning("woocommerce", &self.headers[at]);
+            self.format == Format::Stanchion && matches!(field, Some("sale_start" | "sale_end"))
+        };
         // A column such as `Stock status` must not take the field of one that has the numbers.
-        let is_open = |at| undecided.is_empty() || undecided.contains(&at);
+        let is_open = |at| undecided.is_empty() || undecided.contains(&at) || is_unread_date(at);
         let mut columns = propose(&self.headers, &self.stated, is_open);
         for (at, column) in columns.iter_mut().enumerate() {
             if undecided.contains(&at) {

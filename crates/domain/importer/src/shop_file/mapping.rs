@@ -124,6 +124,8 @@ pub(super) fn names_regular_price(header: &str) -> bool {
 fn likely_field(header: &str) -> Option<&'static str> {
     match meaning("woocommerce", header) {
         Some("price") => Some("regular_price"),
+        Some("sale_start") => Some("sale_starts_at"),
+        Some("sale_end") => Some("sale_ends_at"),
         Some(field) => section("hint")
             .any(|(ours, _)| ours == field)
             .then_some(field),

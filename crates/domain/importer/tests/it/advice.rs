@@ -79,6 +79,19 @@ async fn the_proposed_mapping_keeps_a_sale() {
 }
 
 #[tokio::test]
+async fn the_proposed_mapping_keeps_the_end_of_a_sale() {
+    let (subject, _file) = Subject::sqlite().await;
+    let end = "2149-12-31T20:00:00Z";
+    for (sku, header) in [("A", "sku"), ("B", "SKU")] {
+        let header = format!("{header},Name,Tags,Regular price,Sale price,Date sale price ends");
+        let file = format!("{header}\n{sku},Lamp,brass,20,15,{end}");
+        follow(&subject, &file, &[]).await.unwrap();
+        let sale = subject.stored(sku).await.variants[0].fields.sale.unwrap();
+        assert_eq!(sale.ends_at, Some(end.parse().unwrap()), "{file}");
+    }
+}
+
+#[tokio::test]
 async fn no_proposal_ignores_a_price_or_a_quantity() {
     let (subject, _file) = Subject::sqlite().await;
     for (file, undecided) in [

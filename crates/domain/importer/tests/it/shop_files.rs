@@ -397,7 +397,7 @@ fn proposals_keep_the_meaning_of_known_headers() {
         ("Artikelnummer,Name,Veröffentlicht,Regulärer Preis", ""),
         (
             "SKU,Tags,In stock?,Date sale price starts,Sale price",
-            "SKU,Sale price",
+            "SKU,Date sale price starts,Sale price",
         ),
     ] {
         let Err(ShopFileError::Columns { mut columns, .. }) =

@@ -14,6 +14,8 @@ const FIELDS = {
   name: "Name",
   regular_price: "Regular price",
   sale_price: "Sale price",
+  sale_starts_at: "Start of the sale",
+  sale_ends_at: "End of the sale",
   price: "Price in a Shopify file",
   cost: "Cost",
   quantity: "Quantity",
