@@ -73,7 +73,11 @@ class Operation:
         else:
             self.retry = "safe" if self.method == "GET" or self.id in document["x-repeatable"] else "never"
         self.read_body(operation.get("requestBody", {}))
-        self.is_cart = name_of(schemas.get(self.body, {}).get("properties", {}).get("lines", {}).get("items", {})) == "Line"
+        lines = schemas.get(self.body, {}).get("properties", {}).get("lines", {})
+        # An optional list is a reference in an `allOf`.
+        if "allOf" in lines:
+            lines = schemas[name_of(lines["allOf"][0])]
+        self.is_cart = name_of(lines.get("items", {})) == "Line"
         self.read_responses(operation["responses"])
         items = schemas.get(self.result, {}).get("properties", {}).get("items")
         has_cursor = any(parameter["name"] == "cursor" for parameter in self.query)

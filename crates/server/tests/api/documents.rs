@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use reqwest::StatusCode;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use stanchion::modules::api;
 use stanchion_testkit::{assert_contains, assert_lacks, in_repository};
 use stanchion_web::auth::Access;
@@ -87,6 +87,74 @@ fn no_schema_has_the_suffix_of_an_internal_type() {
             "give {name} a public name with `#[schema(as = …)]`"
         );
     }
+}
+
+/// Returns the object schemas that a part of each operation contains or refers to, with the name of their component or route.
+fn objects_in<'a>(document: &'a Value, part: &str) -> Vec<(String, &'a Value)> {
+    let mut pending: Vec<_> = operations(document)
+        .into_iter()
+        .map(|(route, operation)| (route, &operation[part]))
+        .collect();
+    let mut visited = BTreeSet::new();
+    let mut objects = Vec::new();
+    while let Some((name, value)) = pending.pop() {
+        if let Some(reference) = value["$ref"].as_str()
+            && visited.insert(reference)
+        {
+            let component = document.pointer(&reference[1..]).unwrap();
+            pending.push((reference.to_owned(), component));
+        }
+        let fields = value.as_object().into_iter().flat_map(Map::values);
+        let items = value.as_array().into_iter().flatten();
+        pending.extend(fields.chain(items).map(|child| (name.clone(), child)));
+        if value["properties"].is_object() {
+            objects.push((name, value));
+        }
+    }
+    objects
+}
+
+/// Returns whether OpenAPI Generator gives a Java field with this schema an initial value.
+fn has_initial_value(document: &Value, schema: &Value) -> bool {
+    if !schema["default"].is_null() {
+        return true;
+    }
+    if let Some(reference) = schema["$ref"].as_str() {
+        return has_initial_value(document, document.pointer(&reference[1..]).unwrap());
+    }
+    let is_map = schema["type"] == "object" && schema["properties"].is_null();
+    is_map || schema["type"] == "array"
+}
+
+/// The client would send that value, and so replace a stored one that its caller wanted to keep.
+#[test]
+fn no_optional_field_of_a_request_has_an_initial_value_in_a_generated_client() {
+    let document: Value = serde_json::from_str(&api(None).openapi()).unwrap();
+    let objects = objects_in(&document, "requestBody");
+    assert!(objects.len() > 50, "{}", objects.len());
+    let mut wrong = BTreeSet::new();
+    for (name, object) in objects {
+        let required = object["required"].as_array().cloned().unwrap_or_default();
+        for (field, schema) in object["properties"].as_object().unwrap() {
+            if !required.contains(&field.as_str().into()) && has_initial_value(&document, schema) {
+                wrong.insert(format!("{name}/{field}"));
+            }
+        }
+    }
+    assert_eq!(wrong, BTreeSet::new());
+}
+
+#[test]
+fn every_response_may_gain_fields() {
+    let document: Value = serde_json::from_str(&api(None).openapi()).unwrap();
+    let objects = objects_in(&document, "responses");
+    assert!(objects.len() > 100, "{}", objects.len());
+    let closed: BTreeSet<_> = objects
+        .into_iter()
+        .filter(|(_, object)| object["additionalProperties"] == false)
+        .map(|(name, _)| name)
+        .collect();
+    assert_eq!(closed, BTreeSet::new());
 }
 
 #[tokio::test]

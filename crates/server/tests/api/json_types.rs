@@ -17,7 +17,7 @@ fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
     if let Some(reference) = schema["$ref"].as_str() {
         return bodies(document, document.pointer(&reference[1..]).unwrap());
     }
-    if let Some(first) = schema["oneOf"].get(0) {
+    if let Some(first) = schema["oneOf"].get(0).or(schema["allOf"].get(0)) {
         return bodies(document, first);
     }
     let others = [json!(-1.5), json!("?"), json!({"?": null})];

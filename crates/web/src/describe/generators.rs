@@ -1,10 +1,13 @@
 //! Changes of the document without which generated clients do not work.
 
+mod fields;
+
 use utoipa::openapi::schema::{AdditionalProperties, KnownFormat, Object, SchemaFormat, Type};
 use utoipa::openapi::{OpenApi, RefOr, Schema};
 
-/// Adapts all enums and request bodies.
+/// Adapts all enums, request bodies and responses.
 pub(crate) fn adapt_to_generators(document: &mut OpenApi) {
+    fields::adapt(document);
     let schemas = &mut document.components.get_or_insert_default().schemas;
     for (name, schema) in schemas.iter_mut() {
         if let RefOr::T(Schema::Object(schema)) = schema {
