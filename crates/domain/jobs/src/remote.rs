@@ -64,7 +64,8 @@ impl Default for RemoteConfig {
         Self {
             lease: Duration::from_secs(8),
             poll: Duration::from_secs(1),
-            longest_wait: Duration::from_secs(10),
+            // OkHttp, and therefore a generated Java client, stops waiting for a response after 10 seconds.
+            longest_wait: Duration::from_secs(8),
             aging: Duration::from_mins(1),
             max_parked_time: Duration::from_mins(1),
             rules: RescueRules::default(),
