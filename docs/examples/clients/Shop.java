@@ -1,7 +1,9 @@
+import com.google.gson.ToNumberPolicy;
 import java.util.List;
 import java.util.Map;
 import org.openapitools.client.ApiClient;
 import org.openapitools.client.ApiException;
+import org.openapitools.client.JSON;
 import org.openapitools.client.api.CatalogApi;
 import org.openapitools.client.api.StockApi;
 import org.openapitools.client.model.*;
@@ -11,6 +13,8 @@ public class Shop {
     public static void main(String[] arguments) throws ApiException {
         var client = new ApiClient().setBasePath(System.getenv("BASE"));
         client.setBearerToken(System.getenv("KEY"));
+        client.setReadTimeout(30_000);
+        JSON.setGson(JSON.getGson().newBuilder().setObjectToNumberStrategy(ToNumberPolicy.LONG_OR_DOUBLE).create());
         var catalog = new CatalogApi(client);
         var stock = new StockApi(client);
 
