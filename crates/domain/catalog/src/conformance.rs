@@ -279,7 +279,7 @@ impl Subject {
         loop {
             let current = self.catalog.stored_product(id).await?;
             let current = current.ok_or(CatalogError::NotFound)?;
-            let input = edit.apply(Some(&current), precondition)?;
+            let input = edit.apply(Some(&current), precondition, self.store.clock().now())?;
             let Some(write) = self.catalog.prepare(Some(&current), input)? else {
                 return Ok(current);
             };
@@ -293,7 +293,7 @@ impl Subject {
     /// Prepares a merge patch that changes something.
     fn prepare(&self, current: &Product, patch: Value) -> Write {
         let edit = ProductEdit::parse(patch, EditKind::Patch).expect("a patch");
-        let input = edit.apply(Some(current), &Precondition::Any);
+        let input = edit.apply(Some(current), &Precondition::Any, self.store.clock().now());
         let write = self.catalog.prepare(Some(current), input.expect("applied"));
         write.expect("prepared").expect("a change")
     }

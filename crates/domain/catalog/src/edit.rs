@@ -10,12 +10,13 @@
 mod description;
 mod fields;
 mod price;
+mod sale;
 
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 
 use serde_json::{Map, Value};
-use stanchion_kernel::{Uuid, json};
+use stanchion_kernel::{Timestamp, Uuid, json};
 
 use crate::model::check::MAX_ERRORS;
 use crate::model::limits::MAX_VARIANTS;
@@ -199,6 +200,7 @@ impl ProductEdit {
     /// Applies the document to a stored product, or creates one from it.
     ///
     /// `precondition` guards the product's own fields, and each variant that the document writes or removes without its `version`.
+    /// `now` decides whether a stored sale has ended.
     ///
     /// # Errors
     /// [`CatalogError::Changed`], [`CatalogError::Invalid`], [`CatalogError::NotFound`] if the variant of [`ProductEdit::of_variant`] is
@@ -207,6 +209,7 @@ impl ProductEdit {
         &self,
         current: Option<&Product>,
         precondition: &Precondition,
+        now: Timestamp,
     ) -> Result<ProductInput, CatalogError> {
         let mut errors = Vec::new();
         let mut input = current.map(Product::to_input).unwrap_or_default();
@@ -253,7 +256,7 @@ impl ProductEdit {
             if errors.len() >= MAX_ERRORS {
                 break;
             }
-            let fields = self.variant_fields(edit, current, stored, &mut input, &mut errors);
+            let fields = self.variant_fields(edit, current, stored, now, &mut input, &mut errors);
             let variant = VariantInput {
                 id: stored.map(|variant| variant.id),
                 fields,
@@ -421,6 +424,7 @@ impl ProductEdit {
         edit: &VariantEdit,
         current: Option<&Product>,
         stored: Option<&Variant>,
+        now: Timestamp,
         input: &mut ProductInput,
         errors: &mut Vec<FieldError>,
     ) -> VariantFields {
@@ -433,6 +437,7 @@ impl ProductEdit {
                 None => reject(&mut found, "/price", price::READ_ONLY),
             }
         }
+        sale::clear_ended_dates(&mut document, stored, now);
         let before = stored.map(|variant| &variant.fields);
         let mut fields = fields::of_variant(before, &document, self.kind, &mut found);
         // An image may have been deleted since the document was read.
@@ -502,7 +507,9 @@ impl ProductInput {
     /// # Errors
     /// Those of [`ProductEdit::parse`] and [`ProductEdit::apply`].
     pub fn from_json(document: Value) -> Result<Self, CatalogError> {
-        ProductEdit::parse(document, EditKind::Create)?.apply(None, &Precondition::Any)
+        // Without a stored sale, the time has no effect.
+        let now = Timestamp::default();
+        ProductEdit::parse(document, EditKind::Create)?.apply(None, &Precondition::Any, now)
     }
 }
 

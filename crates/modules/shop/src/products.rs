@@ -220,7 +220,7 @@ impl Products {
     }
 
     fn plan_new(&self, edit: &ProductEdit) -> Result<(Write, Counts), CatalogError> {
-        let input = edit.apply(None, &Precondition::Any)?;
+        let input = edit.apply(None, &Precondition::Any, self.host().clock.now())?;
         let counts = Counts::of(edit, &input)?;
         Ok((self.prepare_new(input)?, counts))
     }

@@ -12,6 +12,7 @@ use crate::world::{Fetch as _, Pending as _, World, header, id_of, merged, produ
 on_both_databases! {
     a_rise_during_a_sale_outlasts_the_sale
     a_patch_merges_a_sale_and_a_put_replaces_it
+    a_different_price_starts_a_new_sale_on_every_route
     the_price_can_be_sent_back_but_not_changed
     a_scheduled_sale_and_the_cost_reach_only_writers
     checkout_knows_a_sale_before_the_pages_do
@@ -80,6 +81,38 @@ async fn a_patch_merges_a_sale_and_a_put_replaces_it(world: World) {
     for (method, amount) in [(Method::PATCH, 4999), (Method::PUT, 1900)] {
         let saved = lamp.write(method, json!({"sale": {"price": 1900}}));
         assert_eq!(saved.ok().await["price"]["amount"], amount);
+    }
+}
+
+async fn a_different_price_starts_a_new_sale_on_every_route(world: World) {
+    let lamp = Lamp::new(&world, json!({})).await;
+    let sale = json!({"price": 1900, "starts_at": "2020-01-01T00:00:00Z", "ends_at": "2021-01-01T00:00:00Z"});
+    let ended = json!({"sale": sale});
+    let import = "/v1/catalog/import";
+    let flat = r#"{"sku": "LAMP", "sale": {"price": PRICE}}"#;
+    let nested = r#"{"variants": [{"sku": "LAMP", "sale": {"price": PRICE}}]}"#;
+    // A `PUT` replaces the whole sale, so it removes the dates even if the price is the same.
+    for (method, path, body, after_same_price) in [
+        (Method::PATCH, lamp.path.as_str(), flat, 4999),
+        (Method::PATCH, PAGE, flat, 4999),
+        (Method::PATCH, PAGE, nested, 4999),
+        (Method::POST, import, flat, 4999),
+        (Method::POST, import, nested, 4999),
+        (Method::PUT, lamp.path.as_str(), flat, 1900),
+        (Method::PUT, PAGE, nested, 1900),
+    ] {
+        for (price, expected) in [("1900", after_same_price), ("1000", 1000)] {
+            lamp.write(Method::PATCH, ended.clone()).ok().await;
+            let request = if method == Method::POST {
+                world.post_as(&lamp.key, path)
+            } else {
+                let request = world.overwrite(method.clone(), path).bearer_auth(&lamp.key);
+                request.header("content-type", "application/json")
+            };
+            let response = request.body(body.replace("PRICE", price)).read_text().await;
+            let paid = &lamp.read().await["price"]["amount"];
+            assert_eq!(*paid, expected, "{method} {path} {body}: {response}");
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod documents;
 mod preconditions;
+mod sales;
 mod variants;
 mod views;
 
@@ -13,6 +14,7 @@ use crate::{Audience, CatalogError, Precondition, Product, ProductInput, Saved, 
 
 /// A time in 2023, in microseconds.
 const START: i64 = 1_700_000_000_000_000;
+const NOW: Timestamp = Timestamp::from_micros(START);
 
 fn ids() -> Ids {
     Ids::new(Clock::system(), Entropy::system())
@@ -38,7 +40,7 @@ fn write_if(
     precondition: &Precondition,
     edit: &ProductEdit,
 ) -> Result<Option<Write>, CatalogError> {
-    let input = edit.apply(Some(product), precondition)?;
+    let input = edit.apply(Some(product), precondition, NOW)?;
     prepare(&ids(), Some(product), input)
 }
 

@@ -240,9 +240,7 @@ impl PriceEdit {
                 variant.sale = (price < regular).then_some(Sale { price, ..dates });
             }
             Self::EndSale => {
-                variant
-                    .sale
-                    .take_if(|sale| sale.ends_at.is_none_or(|end| now < end));
+                variant.sale.take_if(|sale| !sale.has_ended(now));
             }
         }
     }

@@ -102,6 +102,11 @@ impl Sale {
         dates.find(|date| *date > now && self.price < regular_price)
     }
 
+    /// Whether the end of the sale has passed.
+    pub fn has_ended(&self, now: Timestamp) -> bool {
+        self.ends_at.is_some_and(|end| end <= now)
+    }
+
     /// Whether the sale has a start or an end.
     pub fn has_dates(&self) -> bool {
         self.starts_at.is_some() || self.ends_at.is_some()

@@ -9,8 +9,8 @@ use stanchion_catalog::{
     CatalogError, EditKind, FieldError, Precondition, Product, ProductEdit, ProductInput,
     check_sku, is_slug, normalize_sku,
 };
-use stanchion_kernel::Uuid;
 use stanchion_kernel::json::{self, REQUIRED};
+use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
 use super::batch::LARGE_BYTES;
@@ -194,7 +194,8 @@ impl ProductLine {
     }
 
     fn new_product(&self) -> Result<ProductInput, CatalogError> {
-        let mut input = self.apply(self.document()?, None)?;
+        // Without a stored sale, the time has no effect.
+        let mut input = self.apply(self.document()?, None, Timestamp::default())?;
         FieldError::none_in(input.check(None))?;
         Ok(input)
     }
@@ -208,13 +209,14 @@ impl ProductLine {
         &self,
         document: Value,
         current: Option<&Product>,
+        now: Timestamp,
     ) -> Result<ProductInput, CatalogError> {
         let edit = ProductEdit::parse(document, self.kind)?;
         if let Some((variant, _)) = edit.stocks().next() {
             let message = "cannot be imported from NDJSON: import CSV, or send stock counts";
             return Err(FieldError::new("/stock", message).within(variant).into());
         }
-        edit.apply(current, &Precondition::Any)
+        edit.apply(current, &Precondition::Any, now)
     }
 
     /// Finds the one product that the line names.
@@ -244,7 +246,7 @@ impl ProductLine {
         let current = self.find(stored)?;
         let mut document = self.document()?;
         let ignored = context.target.remove_unknown_fields(&mut document)?;
-        let mut applied = self.apply(document, current);
+        let mut applied = self.apply(document, current, context.now);
         if let (None, Err(CatalogError::Invalid(errors))) = (current, &mut applied)
             && !self.keys.skus.is_empty()
         {

@@ -160,7 +160,8 @@ impl Subject {
         let mut tx = self.store.begin().await.unwrap();
         let product = self.catalog.lock_product(&mut tx, id).await.unwrap();
         let edit = ProductEdit::parse(patch, EditKind::Patch).unwrap();
-        let input = edit.apply(Some(&product), &Precondition::Any).unwrap();
+        let now = self.store.clock().now();
+        let input = edit.apply(Some(&product), &Precondition::Any, now).unwrap();
         let write = self
             .catalog
             .prepare(Some(&product), input)

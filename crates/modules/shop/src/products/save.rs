@@ -55,7 +55,7 @@ impl Products {
     ) -> Result<(Product, Vec<Uuid>), ShopError> {
         let catalog = self.catalog();
         let plan = |current: &Product| {
-            let input = edit.apply(Some(current), precondition)?;
+            let input = edit.apply(Some(current), precondition, self.host().clock.now())?;
             let counts = Counts::of(edit, &input)?;
             let write = catalog.prepare(Some(current), input)?;
             let write = write.map(|write| Arc::from([write]));

@@ -80,7 +80,8 @@ impl Server {
     async fn write(&self, current: Option<&Product>, document: Value) -> Uuid {
         let kind = current.map_or(EditKind::Create, |_| EditKind::Patch);
         let edit = ProductEdit::parse(document, kind).unwrap();
-        let input = edit.apply(current, &Precondition::Any).unwrap();
+        let now = Clock::system().now();
+        let input = edit.apply(current, &Precondition::Any, now).unwrap();
         let write = self.catalog.prepare(current, input).unwrap().unwrap();
         let id = write.id;
         let saved = self.catalog.write(None, Arc::from([write])).await.unwrap();

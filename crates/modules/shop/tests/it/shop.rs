@@ -101,7 +101,8 @@ impl Shop {
     pub(crate) async fn patch(&self, id: Uuid, patch: Value) {
         let current = self.catalog.product(id).await.unwrap().unwrap();
         let edit = ProductEdit::parse(patch, EditKind::Patch).unwrap();
-        let input = edit.apply(Some(&current), &Precondition::Any).unwrap();
+        let now = Clock::system().now();
+        let input = edit.apply(Some(&current), &Precondition::Any, now).unwrap();
         let write = self.catalog.prepare(Some(&current), input).unwrap();
         let saved = self.catalog.write(None, Arc::from([write.unwrap()])).await;
         assert!(saved.unwrap()[0].is_some());

@@ -203,7 +203,7 @@ fn any_change_of_the_price_is_refused() {
 fn a_decimal_is_not_ignored_if_no_currency_is_known() {
     let line = json!({"sku": "A", "name": "A", "regular_price": 1900, "price": {"amount": 1900, "decimal": "15.00"}});
     let edit = crate::ProductEdit::parse(line, EditKind::Line).unwrap();
-    let applied = edit.apply(None, &crate::Precondition::Any);
+    let applied = edit.apply(None, &crate::Precondition::Any, super::NOW);
     assert_eq!(pointers(applied), "/price");
 }
 

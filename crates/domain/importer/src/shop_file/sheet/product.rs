@@ -8,7 +8,7 @@ use stanchion_catalog::{
     CatalogError, EditKind, FieldError, Precondition, Product, ProductEdit, ProductInput, Variant,
     is_slug,
 };
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Timestamp, Uuid};
 
 use super::columns::Field;
 use super::row::{Base, RowChange, SheetRow, error};
@@ -147,7 +147,7 @@ impl Draft for SheetProduct {
             if valid.is_empty() {
                 break;
             }
-            match apply(&valid, current) {
+            match apply(&valid, current, context.now) {
                 Ok(input) => {
                     plan.input = Some(input);
                     break;
@@ -244,6 +244,7 @@ fn check_agreement(changes: &mut [RowChange<'_>]) {
 fn apply(
     changes: &[&mut RowChange<'_>],
     current: Option<&Product>,
+    now: Timestamp,
 ) -> Result<ProductInput, CatalogError> {
     let mut document = json!({});
     let mut variants = Vec::new();
@@ -262,7 +263,7 @@ fn apply(
     }
     document["variants"] = Value::Array(variants);
     let edit = ProductEdit::parse(document, EditKind::Line)?;
-    let mut input = edit.apply(current, &Precondition::Any)?;
+    let mut input = edit.apply(current, &Precondition::Any, now)?;
     // The import checks the product again, but could then only reject all its rows.
     if changes.len() > 1 {
         FieldError::none_in(input.check(current))?;
