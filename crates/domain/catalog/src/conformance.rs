@@ -53,6 +53,7 @@ macro_rules! conformance_cases {
             writes::a_deleted_product_cannot_be_read_and_has_a_new_version,
             writes::a_deleted_sku_can_be_used_again,
             retention::a_deleted_product_is_removed_after_30_days,
+            retention::publications_end_with_their_products_and_variants,
             retention::pruning_is_bounded_and_skips_products_with_images,
             writes::a_rollback_undoes_all_writes_of_a_shared_transaction,
             writes::a_rejected_write_fails_its_whole_batch,

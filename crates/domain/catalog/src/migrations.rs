@@ -19,6 +19,21 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "publications",
             sql: include_str!("../migrations/sqlite/0003_publications.sql"),
         },
+        Migration {
+            version: 4,
+            name: "former_publications",
+            sql: include_str!("../migrations/sqlite/0004_former_publications.sql"),
+        },
+        Migration {
+            version: 5,
+            name: "forget_publications",
+            sql: include_str!("../migrations/sqlite/0005_forget_publications.sql"),
+        },
+        Migration {
+            version: 6,
+            name: "orphaned_publications",
+            sql: include_str!("../migrations/sqlite/0006_orphaned_publications.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -35,6 +50,21 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 3,
             name: "publications",
             sql: include_str!("../migrations/postgres/0003_publications.sql"),
+        },
+        Migration {
+            version: 4,
+            name: "former_publications",
+            sql: include_str!("../migrations/postgres/0004_former_publications.sql"),
+        },
+        Migration {
+            version: 5,
+            name: "forget_publications",
+            sql: include_str!("../migrations/postgres/0005_forget_publications.sql"),
+        },
+        Migration {
+            version: 6,
+            name: "orphaned_publications",
+            sql: include_str!("../migrations/postgres/0006_orphaned_publications.sql"),
         },
     ],
 };

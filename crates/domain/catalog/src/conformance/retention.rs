@@ -5,7 +5,7 @@ use serde_json::json;
 use stanchion_kernel::Uuid;
 use stanchion_store::query::Query;
 
-use super::{Subject, changes, images};
+use super::{Subject, changes, images, product_in_sizes};
 use crate::View;
 use crate::model::ImageList;
 
@@ -15,6 +15,7 @@ const ROWS: &str = "SELECT id FROM stanchion_catalog.products WHERE id = $1
     UNION ALL SELECT product_id FROM stanchion_catalog.former_slugs WHERE product_id = $1
     UNION ALL SELECT product_id FROM stanchion_catalog.image_lists WHERE product_id = $1
     UNION ALL SELECT product_id FROM stanchion_catalog.views WHERE product_id = $1";
+const PUBLICATIONS: &str = "SELECT id FROM stanchion_catalog.publications";
 
 pub(super) async fn delete_days_ago(subject: &Subject, id: Uuid, days: u64) {
     subject.delete(id).await;
@@ -59,6 +60,25 @@ pub(super) async fn a_deleted_product_is_removed_after_30_days(subject: Subject)
     assert_eq!(count_rows(&subject, recent.id).await, 4);
     assert_eq!(subject.read(successor.id).await, Some(successor));
     assert!(changes(&mut tail).await.is_empty());
+}
+
+pub(super) async fn publications_end_with_their_products_and_variants(subject: Subject) {
+    let count = async || {
+        let query = Query::new("publications", PUBLICATIONS);
+        let rows = query.read(&subject.store, |_| Ok(())).await;
+        rows.expect("rows").len()
+    };
+    let shirt = subject.create(product_in_sizes("Shirt", &["S", "M"])).await;
+    let disabled = ["S", "M"].map(|sku| json!({"sku": sku, "enabled": false}));
+    let hide = json!({"status": "draft", "variants": disabled});
+    subject.edit(shirt.id, hide).await.expect("hidden");
+    assert_eq!(count().await, 3);
+    let remove = json!({"remove_variants": [shirt.variants[0].id]});
+    subject.edit(shirt.id, remove).await.expect("removed");
+    assert_eq!(count().await, 2);
+    delete_days_ago(&subject, shirt.id, 31).await;
+    assert_eq!(subject.catalog.prune_deleted(9).await.expect("pruned"), 1);
+    assert_eq!(count().await, 0);
 }
 
 pub(super) async fn pruning_is_bounded_and_skips_products_with_images(subject: Subject) {

@@ -15,5 +15,6 @@ macro_rules! conformance_tests {
 }
 
 mod databases;
+mod migrations;
 mod postgres;
 mod sqlite;
