@@ -56,7 +56,6 @@ const READ_ONLY_OF_VARIANT: [&str; 6] = [
     "image",
     "availability",
     "locations",
-    // Variants do not have it yet, because release 0.1 would reject it. Accepting it now lets the next release add it.
     "lowest_prior_price",
 ];
 

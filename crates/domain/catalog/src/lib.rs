@@ -47,7 +47,7 @@ pub use migrations::MIGRATIONS;
 pub use model::*;
 pub use popularity::View;
 pub use precondition::Precondition;
-pub use prices::{PriceChange, PriceHistory, PriorPrices};
+pub use prices::{PartialPriorPrice, PriceChange, PriceHistory, PriorPrices};
 pub use query::{
     DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_LIST_BYTES, MAX_PAGE_BYTES, Page, Sort, VariantQuery,
     sort_key,

@@ -193,7 +193,7 @@ fn every_statement_uses_an_index_on_sqlite() {
         (&popularity::POPULARITY, vec![], "popularity>?"),
     ]);
     for plan in cases.into_iter().map(plan) {
-        let tables = ["p", "v", "m", "i", "o", "f"];
+        let tables = ["p", "v", "m", "i", "o", "f", "own", "product"];
         let mut scanned = plan
             .lines()
             .filter_map(|step| step.strip_prefix("SCAN ")?.split(' ').next());
@@ -250,6 +250,7 @@ async fn check_on_postgres(database: &Database, mut cases: Vec<Case>) {
                 " actions",
                 " changes",
                 " run_items",
+                " publications",
             ];
             if step.contains("Scan") && tables.iter().any(|table| step.contains(table)) {
                 let next = steps.get(at + 1);

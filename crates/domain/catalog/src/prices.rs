@@ -13,7 +13,7 @@ use stanchion_store::StoreError;
 use stanchion_store::query::{Query, Row};
 
 pub use history::{PriceChange, PriceHistory};
-pub use prior::PriorPrices;
+pub use prior::{PartialPriorPrice, PriorPrices};
 
 use crate::model::currency;
 use crate::row::read_id;

@@ -4,9 +4,10 @@ use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
+use crate::PriorPrices;
 use crate::model::{
-    Attributes, Component, Image, OptionValues, Price, PriceRange, Product, ProductOption, Sale,
-    Status, Variant, arrange_options,
+    Attributes, Component, Image, Money, OptionValues, Price, PriceRange, Product, ProductOption,
+    Sale, Status, Variant, arrange_options,
 };
 
 /// Number of images in an item of a list: one to show, and one for when the pointer is over it.
@@ -132,6 +133,11 @@ pub struct VariantView {
     pub sale: Option<Sale>,
     /// The price that a shopper pays. It follows the start or end of a sale within about a second.
     pub price: Price,
+    /// During a sale: the lowest price of the 30 days before it began, which can be below `price`. It is missing unless the variant has
+    /// been public since the start of those days. Only product pages, product lists and search results have it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub lowest_prior_price: Option<Money>,
     /// The shop's cost for one unit, in minor units. Only callers with `catalog:write` get it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 2150)]
@@ -161,6 +167,17 @@ pub struct VariantView {
     pub private_attributes: Option<Attributes>,
     /// The version of the product in which this variant was last edited. Send it back with a change of the variant.
     pub version: i64,
+}
+
+impl VariantView {
+    /// Adds `lowest_prior_price`, which needs a query of its own.
+    #[must_use]
+    pub fn with_prior_price(self, prices: &PriorPrices) -> Self {
+        Self {
+            lowest_prior_price: prices.complete(self.id),
+            ..self
+        }
+    }
 }
 
 impl Audience {
@@ -262,6 +279,7 @@ impl Variant {
                 Audience::Editor => fields.sale,
             },
             price: self.price.clone(),
+            lowest_prior_price: None,
             cost: audience.private(&*fields.cost).flatten(),
             barcode: fields.barcode.clone(),
             weight_grams: fields.weight_grams,

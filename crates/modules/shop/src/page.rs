@@ -2,7 +2,8 @@
 
 use serde::Serialize;
 use stanchion_catalog::{
-    Audience, Catalog, CatalogError, CategoryLink, Product, ProductDetails, Variant, VariantView,
+    Audience, Catalog, CatalogError, CategoryLink, PriorPrices, Product, ProductDetails, Variant,
+    VariantView,
 };
 use stanchion_stock::{StockRow, Units};
 use stanchion_web::auth::{Caller, Scope};
@@ -76,7 +77,8 @@ struct VariantStock {
 }
 
 impl ProductPage {
-    /// Reads the stock and the categories of a product. The caller must check that the reader may see the product at all.
+    /// Reads the stock, the categories and, during a sale, the prior prices of a product. The caller must check that the reader may see
+    /// the product at all.
     pub(crate) async fn read(
         catalog: &Catalog,
         supply: &SharedSupply,
@@ -88,7 +90,10 @@ impl ProductPage {
             Some(main) => catalog.category_path(main).await?,
             None => Vec::new(),
         };
-        let variants = PageVariant::list(product, &supply, reader);
+        let prior = catalog
+            .prior_prices(product.variants.iter().collect())
+            .await?;
+        let variants = PageVariant::list(product, &supply, &prior, reader);
         let enabled = variants.iter().filter(|shown| shown.variant.enabled);
         let best = enabled.map(|shown| shown.availability).max();
         Ok(Self {
@@ -102,12 +107,17 @@ impl ProductPage {
 
 impl PageVariant {
     /// Lists the variants that a reader gets. `supply` must contain the product's [`skus`].
-    pub(crate) fn list(product: &Product, supply: &Supply, reader: Reader) -> Vec<Self> {
+    pub(crate) fn list(
+        product: &Product,
+        supply: &Supply,
+        prior: &PriorPrices,
+        reader: Reader,
+    ) -> Vec<Self> {
         let audience = reader.audience();
         let show = |variant: &Variant| {
             let sku = &variant.fields.sku;
             Self {
-                variant: variant.view(audience),
+                variant: variant.view(audience).with_prior_price(prior),
                 availability: supply.announced(sku, variant.fields.track_stock),
                 locations: (reader == Reader::EditorWithStock)
                     .then(|| VariantStock::list(supply.row(sku))),

@@ -43,7 +43,7 @@ pub struct Price {
     /// ISO 4217 code of the shop's currency.
     #[schema(example = "EUR")]
     pub currency: String,
-    /// The regular price, while a sale is in effect.
+    /// The regular price, while a sale is in effect. In the EU, cross out the variant's `lowest_prior_price` instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub compare_at: Option<Money>,

@@ -1,47 +1,156 @@
 //! The lowest price of the 30 days before a sale began, which the EU calls the prior price (Directive 98/6/EC, Article 6a).
 //!
-//! It is derived on each read from the former prices and the time of publication. Triggers write both, so the result is right even if an
+//! It is derived on each read from the former prices and the times of publication. Triggers write both, so the result is right even if an
 //! older release has made the change.
+//!
+//! The 30 days end when the sale begins, and not now. So the result changes only together with the product's version, and caches and the
+//! search index can keep it like any other field.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
+use std::ops::Range;
 use std::time::Duration;
 
+use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 use stanchion_store::query::Row;
+use utoipa::ToSchema;
 
 use super::history::{Period, TICK};
 use crate::sql::{Sql, json};
-use crate::{Catalog, LAST_TIME, Money, Variant};
+use crate::{Catalog, LAST_TIME, Money, Product, Variant};
 
 const WINDOW: Duration = Duration::from_hours(30 * 24);
-/// Number of former prices at which a read gives up.
-const MAX_PERIODS: u16 = 50_000;
+/// Number of former prices at which a read gives up. A build without optimizations needs seconds to read that many.
+const MAX_PERIODS: u16 = if cfg!(test) { 100 } else { 50_000 };
 
 pub(crate) static PERIODS: Sql = Sql::new("variant_prior_prices", include_str!("prior.sql"));
 
-/// The lowest price of the 30 days before a sale, by variant id.
-pub type PriorPrices = HashMap<Uuid, Money>;
+/// The prior prices of variants that are on sale. Each variant has at most one of the two kinds.
+#[derive(Debug, Default)]
+pub struct PriorPrices {
+    complete: HashMap<Uuid, Money>,
+    partial: HashMap<Uuid, PartialPriorPrice>,
+}
+
+/// The lowest price at which a variant could be bought before its sale, if it was public for only a part of those 30 days.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct PartialPriorPrice {
+    /// The price.
+    #[serde(flatten)]
+    pub price: Money,
+    /// Start of the time that the price covers, at most 30 days before the sale began.
+    #[schema(value_type = String, format = DateTime)]
+    pub since: Timestamp,
+}
 
 /// A variant with one of its former periods.
 struct Found {
     id: Uuid,
     version: i64,
-    public_since: Timestamp,
+    created_at: Timestamp,
+    own: Publication,
+    product: Publication,
     period: Option<Period>,
+}
+
+/// The times at which a product was active, or a variant enabled. A pause of less than a week does not interrupt them.
+struct Publication {
+    /// The time before the last pause; empty if none is known.
+    former: Range<Timestamp>,
+    present: Range<Timestamp>,
+}
+
+/// The lowest amount of a time.
+struct Lowest {
+    amount: i64,
+    since: Timestamp,
+}
+
+impl PriorPrices {
+    /// Returns the lowest price of the 30 days before a variant's sale, if the variant has been public since the start of those days.
+    pub fn complete(&self, variant: Uuid) -> Option<Money> {
+        self.complete.get(&variant).cloned()
+    }
+
+    /// Returns the substitute for a variant that has no [complete](PriorPrices::complete) prior price.
+    pub fn partial(&self, variant: Uuid) -> Option<PartialPriorPrice> {
+        self.partial.get(&variant).cloned()
+    }
+
+    fn add(&mut self, variant: &Variant, rows: Vec<Found>) {
+        let Some(first) = rows.first() else {
+            return;
+        };
+        if first.version != variant.edited.version {
+            return;
+        }
+        let public_times = first.public_times();
+        let public_since = first.public_since();
+        let mut periods: Vec<Period> = rows.into_iter().filter_map(|row| row.period).collect();
+        periods.push(Period {
+            regular_price: variant.fields.regular_price,
+            sale: variant.fields.sale,
+            until: LAST_TIME,
+        });
+        periods.sort_by_key(|period| Reverse(period.until));
+        let Some(window) = window_before_sale(&periods) else {
+            return;
+        };
+        let Some(Lowest { amount, since }) = lowest_in(&periods, &window, &public_times) else {
+            return;
+        };
+        let price = Money::new(amount, &variant.price.currency);
+        if public_since <= window.start {
+            self.complete.insert(variant.id, price);
+        } else {
+            let partial = PartialPriorPrice { price, since };
+            self.partial.insert(variant.id, partial);
+        }
+    }
 }
 
 impl Catalog {
     /// Reads the prior prices of those variants that are on sale, and needs no query if there are none. A variant is missing from the
-    /// result if it has not been public since 30 days before its sale began, or if it has been edited since the caller read it.
-    pub async fn prior_prices(
+    /// result if it is not public, or if it has been edited since the caller read it. All are missing if they have 50,000 former prices.
+    pub async fn prior_prices(&self, variants: Vec<&Variant>) -> Result<PriorPrices, StoreError> {
+        let mut prices = PriorPrices::default();
+        if !self.add_prior_prices(&mut prices, variants).await? {
+            tracing::warn!(
+                "`lowest_prior_price` is left out, because these variants have too many former prices"
+            );
+        }
+        Ok(prices)
+    }
+
+    /// Like [`Catalog::prior_prices`] for all variants of these products, but its limit applies to each product separately.
+    pub async fn prior_prices_by_product(
         &self,
-        mut variants: Vec<&Variant>,
+        products: &[Product],
     ) -> Result<PriorPrices, StoreError> {
+        let mut prices = PriorPrices::default();
+        let all = products.iter().flat_map(|product| &product.variants);
+        let all: Vec<&Variant> = all.collect();
+        if !self.add_prior_prices(&mut prices, all).await? {
+            for product in products {
+                let own = self.prior_prices(product.variants.iter().collect()).await?;
+                prices.complete.extend(own.complete);
+                prices.partial.extend(own.partial);
+            }
+        }
+        Ok(prices)
+    }
+
+    /// Returns `false`, and adds nothing, if the variants have too many former prices.
+    async fn add_prior_prices(
+        &self,
+        prices: &mut PriorPrices,
+        mut variants: Vec<&Variant>,
+    ) -> Result<bool, StoreError> {
         variants.retain(|variant| variant.current_sale().is_some());
         if variants.is_empty() {
-            return Ok(PriorPrices::new());
+            return Ok(true);
         }
         let ids: Vec<Uuid> = variants.iter().map(|variant| variant.id).collect();
         let query = PERIODS
@@ -51,60 +160,72 @@ impl Catalog {
             .bind(i64::from(MAX_PERIODS));
         let rows = query.read(&self.store, Found::read).await?;
         if rows.len() == usize::from(MAX_PERIODS) {
-            tracing::warn!(
-                "`lowest_prior_price` is left out, because these variants have too many former prices"
-            );
-            return Ok(PriorPrices::new());
+            return Ok(false);
         }
         let mut found: HashMap<Uuid, Vec<Found>> = HashMap::new();
         for row in rows {
             found.entry(row.id).or_default().push(row);
         }
-        let prices = variants.into_iter().filter_map(|variant| {
-            let amount = prior_price(variant, found.remove(&variant.id)?)?;
-            Some((variant.id, Money::new(amount, &variant.price.currency)))
-        });
-        Ok(prices.collect())
+        for variant in variants {
+            prices.add(variant, found.remove(&variant.id).unwrap_or_default());
+        }
+        Ok(true)
     }
 }
 
 impl Found {
     fn read(row: &Row<'_>) -> Result<Self, StoreError> {
         let has_period = row.optional_time("replaced_at")?.is_some();
-        let published_at = row.optional_time("published_at")?.unwrap_or_default();
+        let time = |column: &str| row.optional_time(column).map(Option::unwrap_or_default);
         Ok(Self {
             id: row.get("id")?,
             version: row.get("version")?,
-            public_since: row.time("created_at")?.max(published_at),
+            created_at: row.time("created_at")?,
+            own: Publication {
+                former: time("former_published_at")?..time("former_hidden_at")?,
+                present: time("published_at")?..LAST_TIME,
+            },
+            product: Publication {
+                former: time("product_former_published_at")?..time("product_former_hidden_at")?,
+                present: time("product_published_at")?..LAST_TIME,
+            },
             period: has_period.then(|| Period::read(row)).transpose()?,
         })
     }
+
+    /// Returns the time since which the variant has been public without a pause.
+    fn public_since(&self) -> Timestamp {
+        let published_at = self.own.present.start.max(self.product.present.start);
+        self.created_at.max(published_at)
+    }
+
+    /// Lists the known times at which the variant was enabled and its product active. Some of them can be empty.
+    fn public_times(&self) -> Vec<Range<Timestamp>> {
+        let lifetime = self.created_at..LAST_TIME;
+        let mut times = Vec::new();
+        for enabled in [&self.own.former, &self.own.present] {
+            for active in [&self.product.former, &self.product.present] {
+                times.push(overlap(&lifetime, &overlap(enabled, active)));
+            }
+        }
+        times
+    }
 }
 
-fn prior_price(variant: &Variant, rows: Vec<Found>) -> Option<i64> {
-    let public_since = rows
-        .first()
-        .filter(|row| row.version == variant.edited.version)?
-        .public_since;
-    let mut periods: Vec<Period> = rows.into_iter().filter_map(|row| row.period).collect();
-    periods.push(Period {
-        regular_price: variant.fields.regular_price,
-        sale: variant.fields.sale,
-        until: LAST_TIME,
-    });
-    periods.sort_by_key(|period| Reverse(period.until));
-    lowest_before_sale(&periods, public_since)
+fn overlap(first: &Range<Timestamp>, second: &Range<Timestamp>) -> Range<Timestamp> {
+    first.start.max(second.start)..first.end.min(second.end)
 }
 
-/// Takes consecutive periods, newest first. The sale of the first one is in effect.
-fn lowest_before_sale(periods: &[Period], public_since: Timestamp) -> Option<i64> {
-    let start_of = |at: usize| {
-        periods
-            .get(at + 1)
-            .map_or(public_since, |previous| previous.until)
-    };
+/// Returns the start of one of several consecutive periods, which are given newest first.
+fn start_of(periods: &[Period], at: usize) -> Timestamp {
+    let previous = periods.get(at + 1);
+    previous.map(|previous| previous.until).unwrap_or_default()
+}
+
+/// Returns the 30 days before the sale of the first period began. That sale is in effect.
+fn window_before_sale(periods: &[Period]) -> Option<Range<Timestamp>> {
     let mut sale = periods.first()?.sale?;
-    let mut began = start_of(0).max(sale.starts_at.unwrap_or_default());
+    let mut began = start_of(periods, 0).max(sale.starts_at.unwrap_or_default());
     // An edit of the regular price or of the end date starts a new period, but the sale goes on.
     for (at, period) in periods.iter().enumerate().skip(1) {
         match period.sale {
@@ -117,84 +238,45 @@ fn lowest_before_sale(periods: &[Period], public_since: Timestamp) -> Option<i64
             }
             _ => break,
         }
-        began = start_of(at).max(sale.starts_at.unwrap_or_default());
+        began = start_of(periods, at).max(sale.starts_at.unwrap_or_default());
     }
-    let window_start = began.saturating_sub(WINDOW);
-    if window_start < public_since {
-        return None;
-    }
+    Some(began.saturating_sub(WINDOW)..began)
+}
+
+/// Finds the lowest amount that shoppers could pay within a window; `None` if the variant was never public in it.
+fn lowest_in(
+    periods: &[Period],
+    window: &Range<Timestamp>,
+    public_times: &[Range<Timestamp>],
+) -> Option<Lowest> {
+    let offered: Vec<_> = public_times
+        .iter()
+        .map(|public| overlap(public, window))
+        .filter(|offered| !offered.is_empty())
+        .collect();
     let mut amounts = Vec::new();
     for (at, period) in periods.iter().enumerate() {
-        let overlap = start_of(at).max(window_start)..period.until.min(began);
-        // Within a period, the price falls only when its sale starts.
-        let times = [
-            Some(overlap.start),
-            period.sale.and_then(|sale| sale.starts_at),
-        ];
-        amounts.extend(
-            times
-                .into_iter()
-                .flatten()
-                .filter(|time| overlap.contains(time))
-                .map(|time| period.amount_at(time)),
-        );
+        for offered in &offered {
+            let valid = overlap(offered, &(start_of(periods, at)..period.until));
+            // Within a period, the price falls only when its sale starts.
+            let times = [
+                Some(valid.start),
+                period.sale.and_then(|sale| sale.starts_at),
+            ];
+            amounts.extend(
+                times
+                    .into_iter()
+                    .flatten()
+                    .filter(|time| valid.contains(time))
+                    .map(|time| period.amount_at(time)),
+            );
+        }
     }
-    amounts.into_iter().min()
+    Some(Lowest {
+        amount: amounts.into_iter().min()?,
+        since: offered.iter().map(|offered| offered.start).min()?,
+    })
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Sale;
-
-    fn day(number: i64) -> Timestamp {
-        Timestamp::from_micros(number * 86_400_000_000)
-    }
-
-    /// Each period has its regular price, its sale's price, start and end, and its own end.
-    fn lowest(periods: &[(i64, Option<[i64; 3]>, i64)]) -> Option<i64> {
-        let periods = periods.iter().map(|&(regular_price, sale, until)| Period {
-            regular_price,
-            sale: sale.map(|[price, start, end]| Sale {
-                price,
-                starts_at: Some(day(start)),
-                ends_at: Some(day(end)),
-            }),
-            until: day(until),
-        });
-        lowest_before_sale(&periods.collect::<Vec<_>>(), day(0))
-    }
-
-    #[test]
-    fn the_window_is_the_30_days_before_the_sale() {
-        let present = (150, Some([80, 100, 999]), 999);
-        assert_eq!(lowest(&[present, (100, None, 71)]), Some(100));
-        assert_eq!(lowest(&[present, (100, None, 70)]), Some(150));
-        assert_eq!(lowest(&[present, (150, Some([60, 75, 77]), 90)]), Some(60));
-        // This sale was canceled before it started.
-        assert_eq!(lowest(&[present, (150, Some([60, 95, 97]), 90)]), Some(150));
-    }
-
-    #[test]
-    fn only_another_sale_price_or_a_pause_begins_a_new_sale() {
-        let earlier = (100, Some([80, 50, 70]), 60);
-        assert_eq!(
-            lowest(&[(120, Some([80, 50, 999]), 999), earlier]),
-            Some(100)
-        );
-        assert_eq!(
-            lowest(&[(100, Some([70, 50, 999]), 999), earlier]),
-            Some(80)
-        );
-        assert_eq!(
-            lowest(&[(100, Some([80, 61, 999]), 999), earlier]),
-            Some(80)
-        );
-    }
-
-    #[test]
-    fn a_shorter_history_gives_no_price() {
-        assert_eq!(lowest(&[(100, Some([80, 29, 999]), 999)]), None);
-        assert_eq!(lowest(&[(100, Some([80, 30, 999]), 999)]), Some(100));
-    }
-}
+mod tests;

@@ -1,7 +1,13 @@
--- Reads the former prices of the variants $1, from $2 before the edit that set their present sale price. A variant without any has one row.
+-- Reads the former prices of the variants $1, from $2 before the edit that set their present sale price. A variant without any has one row,
+-- and one that is not public has none.
 SELECT v.id, v.version, v.created_at, f.replaced_at, f.regular_price, f.sale_price, f.sale_starts_at, f.sale_ends_at,
-    (SELECT max(p.published_at) FROM stanchion_catalog.publications AS p WHERE p.id IN (v.id, v.product_id)) AS published_at
+    own.published_at, own.former_published_at, own.former_hidden_at, product.published_at AS product_published_at,
+    product.former_published_at AS product_former_published_at, product.former_hidden_at AS product_former_hidden_at
 FROM stanchion_catalog.variants AS v
+LEFT JOIN LATERAL (SELECT * FROM stanchion_catalog.publications WHERE id = v.id OFFSET 0) AS own ON true --? postgres
+LEFT JOIN LATERAL (SELECT * FROM stanchion_catalog.publications WHERE id = v.product_id OFFSET 0) AS product ON true --? postgres
+LEFT JOIN stanchion_catalog.publications AS own ON own.id = v.id --? !postgres
+LEFT JOIN stanchion_catalog.publications AS product ON product.id = v.product_id --? !postgres
 LEFT JOIN LATERAL (SELECT * FROM stanchion_catalog.former_prices AS f WHERE --? postgres
 LEFT JOIN stanchion_catalog.former_prices AS f ON --? !postgres
     f.variant_id = v.id AND f.replaced_at >= coalesce((
@@ -10,4 +16,5 @@ LEFT JOIN stanchion_catalog.former_prices AS f ON --? !postgres
     ), v.created_at) - $2::interval OFFSET 0) AS f ON true --? postgres
     ), v.created_at) - $2 --? !postgres
 WHERE v.id {in ids $1}
+    AND (SELECT v.enabled AND p.status = 'active' FROM stanchion_catalog.products AS p WHERE p.id = v.product_id)
 LIMIT $3

@@ -6,7 +6,8 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
-    FoundVariant, Image, Money, OptionValues, Price, PriorPrices, ProductLink, normalize_sku,
+    FoundVariant, Image, Money, OptionValues, PartialPriorPrice, Price, PriorPrices, ProductLink,
+    normalize_sku,
 };
 use stanchion_kernel::Uuid;
 use stanchion_stock::{Line, MAX_QUANTITY};
@@ -54,6 +55,10 @@ struct Offer {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     lowest_prior_price: Option<Money>,
+    /// With `details=true`, in place of `lowest_prior_price` for a variant that is new or was hidden for a week or more.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    partial_prior_price: Option<PartialPriorPrice>,
     availability: Availability,
     /// With `quantity`: whether a new cart could reserve that many now, including backorders.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -79,7 +84,7 @@ pub(crate) struct AvailabilityQuery {
     #[serde(default)]
     #[param(max_items = 100)]
     quantity: Vec<i64>,
-    /// Whether to include each item's `image` and `lowest_prior_price`
+    /// Whether to include each item's `image`, and its `lowest_prior_price` or `partial_prior_price`
     #[serde(default)]
     details: bool,
 }
@@ -138,7 +143,7 @@ pub(crate) async fn get_availability(
         let all = variants.iter().map(|found| &found.variant).collect();
         catalog.prior_prices(all).await?
     } else {
-        PriorPrices::new()
+        PriorPrices::default()
     };
     let skus = variants
         .iter()
@@ -165,7 +170,8 @@ pub(crate) async fn get_availability(
                 product: found.product,
                 options: found.variant.fields.options,
                 price: found.variant.price,
-                lowest_prior_price: prior.get(&found.variant.id).cloned(),
+                lowest_prior_price: prior.complete(found.variant.id),
+                partial_prior_price: prior.partial(found.variant.id),
                 image: found.image,
             }
         });

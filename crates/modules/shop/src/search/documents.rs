@@ -10,8 +10,8 @@
 use serde::Serialize;
 use serde_json::value::RawValue;
 use stanchion_catalog::{
-    Attributes, Audience, ITEM_IMAGES, Image, PriceRange, Product, ProductItem, ProductSummary,
-    Scalar, Status, Variant, VariantView, sort_key,
+    Attributes, Audience, ITEM_IMAGES, Image, PriceRange, PriorPrices, Product, ProductItem,
+    ProductSummary, Scalar, Status, Variant, VariantView, sort_key,
 };
 use stanchion_search::{Attribute, Hit, SearchError, Writer};
 use utoipa::ToSchema;
@@ -78,14 +78,18 @@ impl SearchItem {
 }
 
 /// Adds products with all their variants.
-pub(super) fn add(writer: &mut Writer, products: &[Product]) -> Result<(), SearchError> {
+pub(super) fn add(
+    writer: &mut Writer,
+    products: &[Product],
+    prior: &PriorPrices,
+) -> Result<(), SearchError> {
     for product in products {
-        writer.add(&to_indexed(product))?;
+        writer.add(&to_indexed(product, prior))?;
     }
     Ok(())
 }
 
-fn to_indexed(product: &Product) -> stanchion_search::Product {
+fn to_indexed(product: &Product, prior: &PriorPrices) -> stanchion_search::Product {
     let fields = &product.fields;
     let images = product.ready_images();
     let part = ProductPart {
@@ -97,7 +101,8 @@ fn to_indexed(product: &Product) -> stanchion_search::Product {
         },
     };
     let variants = product.variants.iter();
-    let variants = variants.map(|variant| to_indexed_variant(variant, fields.status, &images));
+    let variants =
+        variants.map(|variant| to_indexed_variant(variant, fields.status, &images, prior));
     stanchion_search::Product {
         id: product.id,
         slug: fields.slug.clone(),
@@ -116,6 +121,7 @@ fn to_indexed_variant(
     variant: &Variant,
     status: Status,
     images: &[&Image],
+    prior: &PriorPrices,
 ) -> stanchion_search::Variant {
     let fields = &variant.fields;
     let options = fields.options.iter().map(|(name, value)| Attribute {
@@ -137,7 +143,7 @@ fn to_indexed_variant(
         is_always_available: !fields.track_stock && fields.components.is_empty(),
         item: json_fields(&VariantPart {
             images: variant.pick_images(images, ITEM_IMAGES),
-            variant: variant.item(),
+            variant: variant.item().with_prior_price(prior),
         }),
     }
 }

@@ -193,15 +193,17 @@ impl<'a> Indexer<'a> {
         let mut after = None;
         let mut built = 0;
         loop {
-            let scanned = search.products.catalog().scan(after, &[]).await?;
+            let catalog = search.products.catalog();
+            let scanned = catalog.scan(after, &[]).await?;
             let products = scanned.products;
+            let prior = catalog.prior_prices_by_product(&products).await?;
             indexer.follow_currency(&products);
             built += products.len();
             if built % PROGRESS < products.len() {
                 tracing::info!(products = built, "the search index is still being built");
             }
             indexer
-                .write(move |writer| documents::add(writer, &products))
+                .write(move |writer| documents::add(writer, &products, &prior))
                 .await?;
             search.state.send_modify(|state| state.built = built);
             after = scanned.next;
@@ -309,6 +311,7 @@ impl<'a> Indexer<'a> {
             ids = rest;
             let mut products: Vec<Product> = found.into_iter().flatten().collect();
             products.retain(|product| catalog.check_readable(product).is_ok());
+            let prior = catalog.prior_prices_by_product(&products).await?;
             self.follow_currency(&products);
             // The status and `track_stock` of a component affect its bundles.
             for variant in products.iter().flat_map(|product| &product.variants) {
@@ -316,7 +319,7 @@ impl<'a> Indexer<'a> {
             }
             self.write(move |writer| {
                 outdated.iter().for_each(|id| writer.remove(*id));
-                documents::add(writer, &products)
+                documents::add(writer, &products, &prior)
             })
             .await?;
         }

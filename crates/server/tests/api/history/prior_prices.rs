@@ -3,15 +3,24 @@
 use std::time::Duration;
 
 use reqwest::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 use stanchion_store::query::Query;
+use stanchion_testkit::eventually;
 
 use super::Shop;
-use crate::world::{Fetch as _, Pending as _, each};
+use crate::world::{Fetch as _, Pending as _, SOON, each, header};
 
 on_both_databases! {
     a_sale_shows_the_lowest_prior_price_if_it_is_known
+    pages_lists_and_searches_follow_the_start_and_the_end_of_a_sale
+    a_young_or_once_hidden_variant_has_a_partial_prior_price
 }
+
+const PAGE: &str = "/v1/products/a";
+const DAY: Duration = Duration::from_hours(24);
+/// These move a date of all sales to just after their last write, as if the time had come.
+const START_SALES: &str = "UPDATE stanchion_catalog.variants SET sale_starts_at = updated_at + $1";
+const END_SALES: &str = "UPDATE stanchion_catalog.variants SET sale_ends_at = repriced_at + $1";
 
 async fn a_sale_shows_the_lowest_prior_price_if_it_is_known(shop: Shop) {
     shop.create("a", json!({})).await;
@@ -57,14 +66,111 @@ async fn a_sale_shows_the_lowest_prior_price_if_it_is_known(shop: Shop) {
         shop.undo(&shop.last_action().await).await;
         assert_eq!(prior_prices().await, json!([expected, null, null, null]));
     }
+}
 
-    // Clients send pages back. Release 0.1 rejects the field, and the next release may add it.
-    let mut page = shop.world.get("/v1/products/a").fetch().ok().await;
-    assert_eq!(page["variants"][0].get("lowest_prior_price"), None);
-    page["variants"][0]["lowest_prior_price"] = json!({"amount": 4999});
-    shop.request(Method::PUT, "/v1/products/a")
+async fn pages_lists_and_searches_follow_the_start_and_the_end_of_a_sale(shop: Shop) {
+    shop.create("a", json!({"regular_price": 10_000})).await;
+    pass_days(&shop, 50).await;
+    shop.patch(PAGE, json!({"regular_price": 15_000})).await;
+    pass_days(&shop, 10).await;
+    let sale = json!({"price": 12_000, "starts_at": "2100-01-01T00:00:00Z", "ends_at": "2150-01-01T00:00:00Z"});
+    shop.patch(PAGE, json!({"sale": sale})).await;
+    assert_shown(&shop, &Value::Null).await;
+    let old_tag = header(&shop.world.get(PAGE).fetch().await, "etag");
+
+    move_sale_date(&shop, START_SALES).await;
+    assert_shown(&shop, &json!({"amount": 10_000, "decimal": "100.00"})).await;
+    let revalidate = shop.world.get(PAGE).header("if-none-match", old_tag);
+    let page = revalidate.fetch().ok().await;
+    let saved = shop
+        .request(Method::PUT, PAGE)
         .json(&page)
         .fetch()
         .ok()
         .await;
+    assert_eq!(saved["version"], page["version"]);
+    shop.import(&page.to_string()).await;
+    assert_eq!(shop.get(PAGE).await["version"], page["version"]);
+
+    move_sale_date(&shop, END_SALES).await;
+    assert_shown(&shop, &Value::Null).await;
+}
+
+async fn a_young_or_once_hidden_variant_has_a_partial_prior_price(shop: Shop) {
+    shop.create("a", json!({"regular_price": 10_000})).await;
+    shop.create("draft", json!({"status": "draft"})).await;
+    pass_days(&shop, 50).await;
+    shop.patch(PAGE, json!({"status": "draft"})).await;
+    shop.patch(PAGE, json!({"regular_price": 1})).await;
+    shop.create("young", json!({})).await;
+    pass_days(&shop, 10).await;
+    shop.patch(PAGE, json!({"status": "active", "regular_price": 15_000}))
+        .await;
+    pass_days(&shop, 10).await;
+    for slug in ["a", "young", "draft"] {
+        let sale = json!({"sale": {"price": 3000}});
+        shop.patch(&format!("/v1/products/{slug}"), sale).await;
+    }
+
+    let offers = shop
+        .get("/v1/availability?details=true&sku=a&sku=young&sku=draft")
+        .await;
+    let offers = &offers["items"];
+    assert_eq!(
+        each(offers, "/lowest_prior_price"),
+        json!([null, null, null])
+    );
+    assert_eq!(
+        each(offers, "/partial_prior_price/amount"),
+        json!([10_000, 4999, null])
+    );
+    let now = shop.world.catalog.database_time().await.unwrap();
+    for (at, days) in [(0, 30), (1, 20)] {
+        let since = offers[at]["partial_prior_price"]["since"].as_str().unwrap();
+        let age = now.since(since.parse().unwrap());
+        assert_eq!(age.as_secs() / DAY.as_secs(), days);
+    }
+    assert_shown(&shop, &Value::Null).await;
+}
+
+/// Moves the recorded times into the past.
+async fn pass_days(shop: &Shop, days: u32) {
+    for statement in [
+        "UPDATE stanchion_catalog.variants SET created_at = created_at - $1, updated_at = updated_at - $1",
+        "UPDATE stanchion_catalog.former_prices SET replaced_at = replaced_at - $1",
+        "UPDATE stanchion_catalog.publications SET published_at = published_at - $1, hidden_at = hidden_at - $1,
+            former_published_at = former_published_at - $1, former_hidden_at = former_hidden_at - $1",
+    ] {
+        let query = Query::new("pass_days", statement).bind_duration(DAY * days);
+        query.execute(&shop.world.store).await.unwrap();
+    }
+}
+
+/// Lets a date of all sales pass, without a request that writes.
+async fn move_sale_date(shop: &Shop, statement: &'static str) {
+    let query = Query::new("move_sale_date", statement).bind_duration(Duration::from_micros(1));
+    query.execute(&shop.world.store).await.unwrap();
+    assert!(shop.world.catalog.apply_sale_dates().await.unwrap() > 0);
+}
+
+/// Checks the `lowest_prior_price` of the variant `a` wherever it is shown, as soon as that place has the product's present version.
+async fn assert_shown(shop: &Shop, expected: &Value) {
+    let details = shop.get("/v1/products?sku=a&details=true").await;
+    let stored = &details["items"][0];
+    assert_eq!(stored["variants"][0]["lowest_prior_price"], *expected);
+    for (path, product, variant) in [
+        (PAGE, "", "/variants/0"),
+        ("/v1/products?sku=a", "/items/0", "/variant"),
+        ("/v1/search?sku=a", "/items/0", "/variant"),
+    ] {
+        let read = async || {
+            let body = shop.world.get(path).read_json().await;
+            body.pointer(product).cloned().unwrap_or_default()
+        };
+        let is_present = async || read().await["version"] == stored["version"];
+        eventually("the present version is shown", SOON, is_present).await;
+        let product = read().await;
+        let variant = product.pointer(variant).unwrap();
+        assert_eq!(variant["lowest_prior_price"], *expected, "{path}");
+    }
 }

@@ -197,12 +197,22 @@ async fn read_page(
         let skus = page.items.iter().flat_map(skus).collect();
         Some(Supply::read(catalog, products.stock(), skus).await?)
     };
+    let mut shown = Vec::new();
+    for product in &page.items {
+        if reader == Reader::Shopper {
+            shown.extend(product.variants_for(Audience::Public).next());
+        } else {
+            shown.extend(&product.variants);
+        }
+    }
+    let prior = catalog.prior_prices(shown).await?;
     let unmatched_filters = unmatched_filters(catalog, query, &page.items).await?;
     let show = |product: &Product| {
         let mut item = product.item()?;
+        item.variant = item.variant.with_prior_price(&prior);
         let variants = supply.as_ref().map(|supply| {
             item.summary = product.summary(Audience::Editor);
-            PageVariant::list(product, supply, reader)
+            PageVariant::list(product, supply, &prior, reader)
         });
         Some(ListedProduct { item, variants })
     };
