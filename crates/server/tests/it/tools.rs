@@ -15,6 +15,7 @@ mod promtool;
 mod spreadsheet;
 mod storefront;
 
+use std::path::Path;
 use std::process::Command;
 
 /// Runs a tool. Returns whether it succeeded, and all its output.
@@ -24,4 +25,11 @@ fn run(command: &mut Command) -> (bool, String) {
     let output = [ended.stdout, ended.stderr].concat();
     let output = String::from_utf8_lossy(&output).into_owned();
     (ended.status.success(), output)
+}
+
+/// Makes the variants of the server in `directory` 31 days old, so that their next sale has a prior price.
+fn backdate_variants(directory: &Path) {
+    const BACKDATE: &str = "UPDATE stanchion_catalog_variants SET created_at_us = created_at_us - 31 * 86400 * 1000000";
+    let database = rusqlite::Connection::open(directory.join("shop.db")).expect("a database");
+    database.execute(BACKDATE, []).expect("backdated");
 }

@@ -7,9 +7,10 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use serde_json::json;
 use stanchion_testkit::{Process, Running, SqliteFile, TempDir, free_port, in_repository};
 
-use super::run;
+use super::{backdate_variants, run};
 use crate::events::shop::{SECRET, Webhook};
 use crate::process::{Arguments as _, stanchion};
 use crate::server::{Server, serve};
@@ -174,6 +175,17 @@ async fn a_stopped_server_is_reported_until_it_is_back() {
     request.await;
     visit.server = Server::start(process()).await;
     visit.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium and Playwright"]
+async fn a_sale_that_is_no_reduction_gets_a_warning() {
+    let directory = TempDir::new().expect("a directory");
+    let server = Server::with_key(serve(directory.path())).await;
+    let lamp = json!({"sku": "LAMP", "name": "Lamp", "status": "active", "regular_price": 10_000, "currency": "EUR"});
+    server.post("/v1/products", lamp).await;
+    backdate_variants(directory.path());
+    Visit::start("priorPrice", server, "").finish().await;
 }
 
 #[test]

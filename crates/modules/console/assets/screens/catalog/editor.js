@@ -13,7 +13,15 @@ import {
 import { amountInput, integerInput } from "../../lib/numbers.js";
 import { href } from "../../lib/router.js";
 import { loadShop, shop } from "../../lib/shop.js";
-import { button, card, linkButton, page, time, toast } from "../../lib/ui.js";
+import {
+  button,
+  card,
+  linkButton,
+  notice,
+  page,
+  time,
+  toast,
+} from "../../lib/ui.js";
 import { Tree } from "../categories/model.js";
 import { attributeEditor } from "./editor/attributes.js";
 import {
@@ -44,7 +52,12 @@ import {
   unlessMissing,
   variantName,
 } from "./product.js";
-import { dateInput, describeSale } from "./sale.js";
+import {
+  dateInput,
+  describeSale,
+  explainNoReduction,
+  isNoReduction,
+} from "./sale.js";
 
 /** @typedef {import("./product.js").Product} Product */
 
@@ -365,6 +378,7 @@ function pricingCard(draft, currency) {
       dateField(draft, "sale_ends_at", "In your local time. Empty for no end."),
     ),
     draft.stored && savedSales(draft.stored),
+    draft.stored && reductionWarning(draft.stored),
     hint,
   );
 }
@@ -377,6 +391,23 @@ function dateField(draft, cell, text) {
     fill(hint, draft.common(cell) === undefined ? VARIES : text),
   );
   return sharedField(draft, dateInput(cell), hint);
+}
+
+/** Warns of the running sales that are no reduction. @param {Product} product */
+function reductionWarning(product) {
+  const variants = product.variants.filter(isNoReduction);
+  if (variants.length === 0) return undefined;
+  const names = variants.map((variant) => variantName(product, variant));
+  const title =
+    product.variants.length > 1
+      ? `No reduction for ${someOf(names, 3)}.`
+      : "No reduction.";
+  return notice(
+    "warn",
+    h("strong", {}, title),
+    " ",
+    explainNoReduction(variants),
+  );
 }
 
 /** Says whether the stored sales are scheduled, running or over. Variants with the same sale share a line.

@@ -2,6 +2,7 @@
 import { Problem } from "../../lib/api.js";
 import { input } from "../../lib/forms.js";
 import { shopMoney } from "../../lib/shop.js";
+import { priceRange } from "./product.js";
 
 /** @typedef {Schemas["Sale"]} Sale */
 /** @typedef {Pick<Schemas["Variant"], "regular_price" | "sale">} Offer */
@@ -22,6 +23,19 @@ export function saleState(sale, regularPrice) {
   return sale.starts_at && Date.parse(sale.starts_at) > Date.now()
     ? "Scheduled"
     : "Running";
+}
+
+/** Whether a running sale is not below the lowest price of the 30 days before it. In the EU, it must not be announced as a reduction.
+ * @param {Schemas["Variant"]} variant */
+export const isNoReduction = ({ price, lowest_prior_price }) =>
+  !!lowest_prior_price && price.amount >= lowest_prior_price.amount;
+
+/** Explains `isNoReduction`. @param {Schemas["Variant"][]} variants At least one. */
+export function explainNoReduction(variants) {
+  const amounts = variants.flatMap(
+    ({ lowest_prior_price }) => lowest_prior_price?.amount ?? [],
+  );
+  return `The lowest price in the 30 days before this sale was ${priceRange(amounts)}. In the EU, you may announce only a lower price as a reduction.`;
 }
 
 /** Returns "Running: €19.00 until Jan 31, 2027, 11:00 PM", or nothing without a sale. @param {Offer} offer */

@@ -83,7 +83,7 @@ export const actions = (tree) => [
   {
     title: "Start a sale",
     label: changeVariants,
-    hint: "Customers see the regular price crossed out. The new sale replaces one that is running or scheduled.",
+    hint: "The discount applies to the regular price. The new sale replaces one that is running or scheduled.",
     controls: () => [
       field(
         "Discount in percent",

@@ -7,7 +7,13 @@ import { thumbnail } from "../../../lib/thumbnail.js";
 import { badge, button, table } from "../../../lib/ui.js";
 import { lastVisit } from "../frame.js";
 import { priceRange, statusBadge, unitsOf, variantName } from "../product.js";
-import { describeSale, saleState, unlessEnded } from "../sale.js";
+import {
+  describeSale,
+  explainNoReduction,
+  isNoReduction,
+  saleState,
+  unlessEnded,
+} from "../sale.js";
 import { COLUMNS } from "./edits.js";
 
 /** @typedef {import("../product.js").Item} Item */
@@ -165,11 +171,12 @@ const total = (text) => h("span", { class: "total" }, text);
 
 /** @param {Row} row @param {Edits} edits @param {"regular_price" | "sale"} column */
 function priceCell({ product, variants }, edits, column) {
+  const warning = column === "sale" && reductionWarning(variants);
   if (variants.length > 1) {
     const amounts = variants.flatMap(({ regular_price, sale }) =>
       column === "sale" ? (unlessEnded(sale)?.price ?? []) : regular_price,
     );
-    return total(amounts.length > 0 ? priceRange(amounts) : "–");
+    return [total(amounts.length > 0 ? priceRange(amounts) : "–"), warning];
   }
   const [variant] = variants;
   return [
@@ -189,7 +196,21 @@ function priceCell({ product, variants }, edits, column) {
         { class: "muted sale-state", title: describeSale(variant) },
         saleState(variant.sale, variant.regular_price),
       ),
+    warning,
   ];
+}
+
+/** @param {Variant[]} variants */
+function reductionWarning(variants) {
+  const affected = variants.filter(isNoReduction);
+  return (
+    affected.length > 0 &&
+    h(
+      "div",
+      { title: explainNoReduction(affected) },
+      badge("No reduction", "warn"),
+    )
+  );
 }
 
 /** Units can be edited if they are at one sellable location. @param {Row} row @param {Edits} edits */

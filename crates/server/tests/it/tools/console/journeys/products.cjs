@@ -206,6 +206,26 @@ exports.scanner = async (user) => {
   );
 };
 
+// The lamp has cost 100.00 for more than 30 days.
+exports.priorPrice = async (user) => {
+  await user.signIn();
+  await user.open("catalog/lamp");
+  await user.fill({ "Regular price": "150", "Sale price": "100" });
+  await user.saves();
+  await user.sees(
+    "No reduction. The lowest price in the 30 days before this sale was €100.00.",
+  );
+  await user.audit();
+
+  await user.open("catalog");
+  await user.sees("No reduction", user.row("LAMP"));
+  await user.audit();
+  await user.fill({ "Sale price of LAMP": "99" });
+  await user.press("Save");
+  await user.page.getByText("No reduction").waitFor({ state: "hidden" });
+  await user.sees("Running", user.row("LAMP"));
+};
+
 exports.sale = async (user) => {
   const ended = {
     price: 900,
