@@ -1,4 +1,4 @@
-import type { Price as PriceData } from "stanchion-client";
+import type { Variant } from "stanchion-client";
 import { getShop } from "@/lib/catalog";
 import type { Session } from "@/lib/payment-provider";
 import { LOCALE } from "@/lib/shop";
@@ -11,14 +11,23 @@ export async function Money({ amount }: { amount: number }) {
   return <span className="money">{format.format(amount / 10 ** decimals)}</span>;
 }
 
-export function Price({ price }: { price: PriceData }) {
+/**
+ * Returns the price to cross out, if there is one. In the EU, that is the lowest price of the 30 days before the sale. `price.compare_at`
+ * would be wrong, because the regular price may have been raised just before.
+ */
+export function reducedFrom({ price, lowest_prior_price: prior }: Variant) {
+  return prior && prior.amount > price.amount ? prior : undefined;
+}
+
+export function Price({ variant }: { variant: Variant }) {
+  const prior = reducedFrom(variant);
   return (
     <p className="price">
-      <Money amount={price.amount} />
-      {price.compare_at && (
+      <Money amount={variant.price.amount} />
+      {prior && (
         <s>
           <span className="visually-hidden">, was </span>
-          <Money amount={price.compare_at.amount} />
+          <Money amount={prior.amount} />
         </s>
       )}
     </p>

@@ -2,7 +2,7 @@ import Link from "next/link";
 import type { SearchItem } from "stanchion-client";
 import { productPath } from "@/lib/shop";
 import { Photo } from "./photo";
-import { Money, Price } from "./price";
+import { Money, Price, reducedFrom } from "./price";
 
 export function ProductGrid({ items }: { items: SearchItem[] }) {
   return (
@@ -42,14 +42,14 @@ function Card({ item }: { item: SearchItem }) {
       <Photo image={item.images[0]} sizes="(max-width: 50rem) 50vw, 19rem" />
       <p className="name">{item.name}</p>
       {range.min === range.max ? (
-        <Price price={variant.price} />
+        <Price variant={variant} />
       ) : (
         <p className="price">
           From <Money amount={range.min} />
         </p>
       )}
       {isSoldOut && <span className="badge">Sold out</span>}
-      {!isSoldOut && variant.price.compare_at && <span className="badge sale">Sale</span>}
+      {!isSoldOut && reducedFrom(variant) && <span className="badge sale">Sale</span>}
     </Link>
   );
 }

@@ -86,7 +86,7 @@ async fn serve(
         let products = &modules.shop.products;
         let keys = modules.ops.auth.keys();
         let key = if is_demo {
-            Some(demo::fill::prepare(products, keys).await?)
+            Some(demo::fill::prepare(&host.store, products, keys).await?)
         } else {
             None
         };

@@ -1,6 +1,7 @@
 //! Demo data: products with stock in an empty catalog, and an admin key.
 
 use std::collections::HashSet;
+use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
@@ -13,6 +14,8 @@ use stanchion_stock::{
     Adjust, Configure, Confirm, DEFAULT_LOCATION, Invalid, Line, Lines, LocationEdit, Refusal,
     ReservationFilter, Reserve, Stock, StockError, Transfer,
 };
+use stanchion_store::query::Query;
+use stanchion_store::{Store, StoreError};
 use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 
@@ -43,7 +46,11 @@ const KEYS: u32 = 200;
 /// tells whether this call has completed the fill.
 ///
 /// The key is created last. So a database with a demo key, even a revoked one, began as a demo and is not filled again.
-pub(crate) async fn prepare(products: &Products, keys: &Keys) -> anyhow::Result<(ApiKey, bool)> {
+pub(crate) async fn prepare(
+    store: &Store,
+    products: &Products,
+    keys: &Keys,
+) -> anyhow::Result<(ApiKey, bool)> {
     let earlier = demo_keys(keys).await?;
     let is_new = earlier.is_empty();
     let mut scopes = Scope::ALL.map(|scope| scope.to_string()).to_vec();
@@ -57,7 +64,7 @@ pub(crate) async fn prepare(products: &Products, keys: &Keys) -> anyhow::Result<
             tracing::warn!(%error, "cannot fill the demo catalog");
             return Ok((new_key(keys, scopes).await?, false));
         }
-        fill(products).await?;
+        fill(store, products).await?;
     }
     // The keys of a server that has crashed are useless, but lists would show them as valid.
     for id in earlier {
@@ -68,7 +75,7 @@ pub(crate) async fn prepare(products: &Products, keys: &Keys) -> anyhow::Result<
 }
 
 /// Each step skips what an earlier attempt has done, so it can be repeated on a busy machine.
-async fn fill(shop: &Products) -> anyhow::Result<()> {
+async fn fill(store: &Store, shop: &Products) -> anyhow::Result<()> {
     let catalog = shop.catalog();
     // The amounts are made up, so they can be in any currency that the shop has already chosen.
     let currency = catalog.currency().await?;
@@ -95,6 +102,9 @@ async fn fill(shop: &Products) -> anyhow::Result<()> {
     shop.retry_while_busy(|| add_bundle(shop, currency))
         .await
         .context("cannot add the demo bundle")?;
+    shop.retry_while_busy(|| add_prior_prices(store))
+        .await
+        .context("cannot add the demo's price history")?;
     shop.retry_while_busy(|| feature(catalog, &products))
         .await
         .context("cannot feature demo products")?;
@@ -180,6 +190,20 @@ async fn add_bundle(shop: &Products, currency: &str) -> Result<(), ShopError> {
         }
         Err(error) => Err(error),
     }
+}
+
+/// Pretends that the variants on sale had their regular prices for the last 60 days, so that a storefront has prices to cross out. No cache
+/// or index has read them yet.
+async fn add_prior_prices(store: &Store) -> Result<(), StoreError> {
+    const FORMER_PRICES: &str = "INSERT INTO stanchion_catalog.former_prices (variant_id, replaced_at, regular_price)
+        SELECT id, updated_at, regular_price FROM stanchion_catalog.variants WHERE sale_price IS NOT NULL ON CONFLICT DO NOTHING";
+    const BACKDATE: &str = "UPDATE stanchion_catalog.variants SET created_at = updated_at - $1 WHERE sale_price IS NOT NULL";
+    let former = Query::new("demo_prior_prices", FORMER_PRICES);
+    former.execute(store).await?;
+    let backdate = Query::new("demo_prior_prices", BACKDATE);
+    let backdate = backdate.bind_duration(Duration::from_hours(60 * 24));
+    backdate.execute(store).await?;
+    Ok(())
 }
 
 /// Creates the category tree. The categories of a level are written concurrently, so that they share a commit.

@@ -36,6 +36,12 @@ async fn a_demo_start_creates_a_catalog_and_a_key() {
         .json("/v1/search?q=saucep&category=kitchen&sort=price&limit=5")
         .await;
     assert_eq!(found["items"].as_array().map(Vec::len), Some(5), "{found}");
+    let sale = server.json("/v1/search?category=sale&limit=1").await;
+    let reduced = &sale["items"][0]["variant"];
+    assert_eq!(
+        reduced["lowest_prior_price"]["amount"],
+        reduced["regular_price"].as_i64().expect("a price")
+    );
     for path in ["/docs", "/openapi.json", "/healthz", "/readyz", "/metrics"] {
         assert!(
             !server.text(path).await.is_empty() || path == "/docs",

@@ -142,7 +142,9 @@ async function importIntoEmptyShop(shopper) {
 async function browse(shopper) {
   await shopper.follow("Kitchen");
   await shopper.follow("Highest price");
-  await shopper.sees(".card .price", "€39.00, was €49.00", "From €14.00");
+  await shopper.sees(".card .price", "€39.00", "From €14.00");
+  // The first one is on sale, but has never had a higher price here.
+  await shopper.sees(".badge.sale");
   await shopper.follow("White 1");
   await shopper.sees(".card .price", "€14.00");
   await shopper.audit();
@@ -177,12 +179,24 @@ async function changePrice(shopper) {
   await shopper.finds("/categories/kitchen?sort=price", "li:first-child .price", "From €14.00");
   await shopper.finds("/products/harbor-mug", ".offer .price", "€14.00");
   const { variants } = await admin.getProduct("harbor-mug");
-  await admin.modifyVariant(variants[0].id, () => ({ sale: { price: 1150 } }));
+  const change = (patch) => admin.modifyVariant(variants[0].id, () => patch);
+  await change({ regular_price: 2000, sale: { price: 1500 } });
+  await shopper.finds("/products/harbor-mug", ".offer .price", "€15.00");
+  await eventsDelivered();
+  console.log("backdate the variants");
+  await eventually(async () =>
+    assert.ok((await admin.getAvailability({ sku: [variants[0].sku], details: true })).items[0].lowest_prior_price),
+  );
+  // The mug has cost 14.00, so this is no reduction.
+  await change({ sale: { price: 1450 } });
+  await shopper.finds("/products/harbor-mug", ".offer .price", "€14.50");
+  await change({ sale: { price: 1150 } });
   await shopper.finds("/products/harbor-mug", ".offer .price", "€11.50, was €14.00");
   const [data] = await shopper.texts("script[type='application/ld+json']");
   const offers = JSON.parse(data).hasVariant.map(({ offers }) => `${offers.price} ${path.basename(offers.availability)}`);
   assert.deepEqual(offers, ["11.50 InStock", "18.00 InStock", "14.00 OutOfStock"]);
   await shopper.finds("/categories/kitchen?sort=price", "li:first-child .price", "From €11.50");
+  await shopper.sees(".card:has(.badge.sale) .name", "Harbor mug");
 }
 
 async function renameAndArchive(shopper) {

@@ -2,6 +2,7 @@
 
 use stanchion_testkit::{Process, TempDir, free_port, in_repository};
 
+use super::backdate_variants;
 use crate::process::{DEADLINE, new_key, stanchion};
 use crate::server::{Server, serve};
 
@@ -27,6 +28,10 @@ async fn the_storefront_follows_the_catalog_and_sells_the_last_unit_once() {
         .env("STANCHION_ADMIN_KEY", key)
         .env("PORT", free_port().to_string())
         .start();
+    browser
+        .wait_for_line("backdate the variants", 3 * DEADLINE)
+        .await;
+    backdate_variants(directory.path());
     // The script has a shorter deadline of its own, so that it can stop the shop.
     let status = browser.wait(3 * DEADLINE).await;
     assert!(status.success(), "{}{}", browser.stdout(), browser.stderr());

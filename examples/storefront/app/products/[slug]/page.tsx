@@ -52,7 +52,7 @@ export default async function ProductPage({ params, searchParams }: Props) {
         </div>
         <div className="offer">
           <h1>{product.name}</h1>
-          <Price price={variant.price} />
+          <Price variant={variant} />
           {product.options.map((option) => (
             <OptionPicker key={option.name} product={product} option={option} current={variant} />
           ))}
