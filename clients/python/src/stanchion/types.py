@@ -538,33 +538,7 @@ class CheckInput(TypedDict):
     """
 
 
-class ClaimInput(TypedDict):
-    """
-    Request for jobs.
-    """
-
-    worker: str
-    """
-    Name of the worker process, shown in the job. Give each process its own name and use it for all of that process's claims: the server
-    counts leases by name to find jobs that crash workers. Names are private to your credentials.
-    """
-    max: NotRequired[int | None]
-    """
-    Maximum number of jobs; default 1.
-    """
-    wait_seconds: NotRequired[int | None]
-    """
-    Maximum time to wait for a job; default 0. The response can be empty even before this time is over.
-    """
-    lease_seconds: NotRequired[int | None]
-    """
-    Duration of the lease; default `jobs.lease_ms` of the server.
-    """
-    kinds: NotRequired[list[str]]
-    """
-    Kinds of jobs that the worker supports. Parked jobs of these kinds become available again. Without this list, parked
-    jobs of all kinds are offered again once a minute.
-    """
+ClaimInputKinds: TypeAlias = list[str]
 
 
 class ClaimedJob(TypedDict):
@@ -1731,6 +1705,12 @@ class Key(TypedDict):
     """
 
 
+KeyInputLimits: TypeAlias = list[str]
+
+
+KeyInputQueues: TypeAlias = list[str]
+
+
 class KeyPage(TypedDict):
     """
     Page of API keys.
@@ -1796,6 +1776,9 @@ class LimitDecision(TypedDict):
     """
     Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
     """
+
+
+LimitInputRoutes: TypeAlias = list[str]
 
 
 LimitPer: TypeAlias = Literal["client", "key", "route", "global", "check"]
@@ -2049,6 +2032,17 @@ class Overview(TypedDict):
     """
 
 
+class PartialPriorPrice(Money):
+    """
+    The lowest price at which a variant could be bought before its sale, if it was public for only a part of those 30 days.
+    """
+
+    since: str
+    """
+    Start of the time that the price covers, at most 30 days before the sale began.
+    """
+
+
 class PasswordInput(TypedDict):
     """
     A password, and the link that allows setting it.
@@ -2176,7 +2170,7 @@ class Price(TypedDict):
     """
     compare_at: NotRequired[Money]
     """
-    The regular price, while a sale is in effect.
+    The regular price, while a sale is in effect. In the EU, cross out the variant's `lowest_prior_price` instead.
     """
 
 
@@ -2590,24 +2584,7 @@ class ReservationInput(TypedDict):
     """
 
 
-class ReservationPatch(TypedDict):
-    """
-    Changes of a reservation. Missing fields keep their values.
-    """
-
-    lines: NotRequired[list[Line]]
-    """
-    All lines that the reservation will have. A confirmed one can only lose unshipped units.
-    """
-    locations: NotRequired[list[str] | None]
-    """
-    Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
-    `null`, it may use all locations, and no unit moves.
-    """
-    ttl_seconds: NotRequired[int | None]
-    """
-    New lifetime of a held reservation, starting now. A reservation expires no later than 7 days after it was created.
-    """
+ReservationPatchLines: TypeAlias = list[Line]
 
 
 ReservationState: TypeAlias = Literal["held", "confirmed", "fulfilled", "released", "expired"]
@@ -3143,6 +3120,11 @@ class Variant(TypedDict):
     """
     The price that a shopper pays. It follows the start or end of a sale within about a second.
     """
+    lowest_prior_price: NotRequired[Money]
+    """
+    During a sale: the lowest price of the 30 days before it began, which can be below `price`. It is missing unless the variant has
+    been public since the start of those days. Only product pages, product lists and search results have it.
+    """
     cost: NotRequired[int | None]
     """
     The shop's cost for one unit, in minor units. Only callers with `catalog:write` get it.
@@ -3201,71 +3183,13 @@ class VariantCount(TypedDict):
     """
 
 
-class VariantInput(TypedDict):
-    """
-    The fields of one thing that a shopper can buy.
-    """
+VariantInputComponents: TypeAlias = list[Component]
 
-    sku: str
-    """
-    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
-    """
-    options: NotRequired[dict[str, str]]
-    """
-    Its value for each of at most 8 options. No other variant of the product may have the same values.
-    """
-    position: NotRequired[int | None]
-    """
-    Position among the variants, 0 to 10^9. Without one, it goes after the others.
-    """
-    enabled: NotRequired[bool]
-    """
-    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
-    """
-    description: NotRequired[str]
-    """
-    Plain text that adds to the product's description: at most 50,000 characters.
-    """
-    regular_price: int
-    """
-    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
-    """
-    sale: NotRequired[Sale | None]
-    cost: NotRequired[int | None]
-    """
-    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
-    """
-    barcode: NotRequired[str | None]
-    """
-    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
-    """
-    weight_grams: NotRequired[int | None]
-    """
-    Weight in grams, 1 to 10^9 (1,000 tonnes).
-    """
-    track_stock: NotRequired[bool]
-    """
-    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
-    """
-    components: NotRequired[list[Component]]
-    """
-    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
-    """
-    image_ids: NotRequired[list[str]]
-    """
-    Ids of the product's images that show this variant.
-    """
-    attributes: NotRequired[Attributes]
-    """
-    Properties that add to the product's `attributes`, with the same bounds.
-    """
-    private_attributes: NotRequired[Attributes]
-    """
-    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
-    """
-    stock: NotRequired[VariantCount]
+
+VariantInputImageIds: TypeAlias = list[str]
+
+
+VariantInputOptions: TypeAlias = dict[str, str]
 
 
 class VariantPatch(TypedDict):
@@ -3360,6 +3284,9 @@ class VariantStock(TypedDict):
     """
     Reserved units.
     """
+
+
+WebhookInputHeaders: TypeAlias = dict[str, str]
 
 
 class WebhookSecret(TypedDict):
@@ -3941,6 +3868,35 @@ Decision of one limit, or the decisions of several limits.
 """
 
 
+class ClaimInput(TypedDict):
+    """
+    Request for jobs.
+    """
+
+    worker: str
+    """
+    Name of the worker process, shown in the job. Give each process its own name and use it for all of that process's claims: the server
+    counts leases by name to find jobs that crash workers. Names are private to your credentials.
+    """
+    max: NotRequired[int | None]
+    """
+    Maximum number of jobs; default 1.
+    """
+    wait_seconds: NotRequired[int | None]
+    """
+    Maximum time to wait for a job; default 0. The response can be empty even before this time is over.
+    """
+    lease_seconds: NotRequired[int | None]
+    """
+    Duration of the lease; default `jobs.lease_ms` of the server.
+    """
+    kinds: NotRequired[ClaimInputKinds]
+    """
+    Kinds of jobs that the worker supports. Parked jobs of these kinds become available again. Without this list, parked
+    jobs of all kinds are offered again once a minute.
+    """
+
+
 class CompletedJob(TypedDict):
     """
     Completed job.
@@ -3992,15 +3948,7 @@ class CompletionResults(TypedDict):
     """
 
 
-class ConfirmationInput(TypedDict):
-    """
-    The paid units of a reservation.
-    """
-
-    lines: NotRequired[list[Line]]
-    """
-    The paid lines, with at most the reserved quantity of each. The rest is released. Omit the field to confirm all lines.
-    """
+ConfirmationInputLines: TypeAlias = list[Line]
 
 
 class CountLine2(TypedDict):
@@ -4233,20 +4181,7 @@ class FailedJob(TypedDict):
     reason: NotRequired[JobReason | None]
 
 
-class FulfillmentInput(TypedDict):
-    """
-    A shipment.
-    """
-
-    lines: NotRequired[list[Line]]
-    """
-    The shipped units. Omit the field to ship all unshipped units that are on the shelf.
-    """
-    location: NotRequired[str | None]
-    """
-    Code of the location that ships them. By default, units leave from where they are allocated. Backordered units, and those of `lines`
-    that are missing from their shelf, leave from the first locations that have free units.
-    """
+FulfillmentInputLines: TypeAlias = list[Line]
 
 
 class HeartbeatInput(TypedDict):
@@ -4566,11 +4501,11 @@ class KeyInput(TypedDict):
     """
     Scopes of the key. The caller must have all of them.
     """
-    queues: NotRequired[list[str]]
+    queues: NotRequired[KeyInputQueues]
     """
     Queues to which the key is limited. The caller must have all of them. By default the key has the same queues as the caller.
     """
-    limits: NotRequired[list[str]]
+    limits: NotRequired[KeyInputLimits]
     """
     Rate limits to which the key is restricted. The caller must have all of them. By default the key has the same limits as the caller.
     """
@@ -4689,7 +4624,7 @@ class LimitInput(TypedDict):
     """
     Callers that the limit applies to; default `all`.
     """
-    routes: NotRequired[list[str]]
+    routes: NotRequired[LimitInputRoutes]
     """
     Routes that the limit applies to, from `routes` of `GET /v1/limits`; default all of them.
     """
@@ -5002,104 +4937,6 @@ class ProductDetails(ProductSummary):
     """
 
 
-class ProductInput(TypedDict):
-    """
-    A new product with its variants.
-    """
-
-    name: str
-    """
-    Name: 1 to 200 characters.
-    """
-    slug: NotRequired[str]
-    """
-    Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
-    empty, it is derived from the name. Earlier slugs keep working until another product takes them.
-    """
-    description: NotRequired[str]
-    """
-    Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`.
-    """
-    description_html: NotRequired[str | None]
-    """
-    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
-    only `description` removes it, and changing only this field replaces `description`.
-    """
-    seo_title: NotRequired[str | None]
-    """
-    Title for search engines: 1 to 200 characters.
-    """
-    seo_description: NotRequired[str | None]
-    """
-    Summary for search engines: 1 to 1,000 characters.
-    """
-    status: NotRequired[ProductStatus]
-    """
-    Status; the default is `draft`.
-    """
-    categories: NotRequired[list[str] | None]
-    """
-    Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
-    and `Men/Tops` also creates its parent `Men`.
-    """
-    options: NotRequired[list[ProductOption] | None]
-    """
-    The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added.
-    """
-    attributes: NotRequired[Attributes]
-    """
-    At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists.
-    """
-    private_attributes: NotRequired[Attributes]
-    """
-    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
-    """
-    currency: NotRequired[str | None]
-    """
-    ISO 4217 code of the currency of the amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
-    """
-    variants: NotRequired[list[VariantInput] | None]
-    """
-    The variants. Leave it out to state the fields of a single variant, such as `sku` and `regular_price`, at the top level.
-    """
-    sku: NotRequired[str]
-    """
-    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
-    """
-    enabled: NotRequired[bool]
-    """
-    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
-    """
-    regular_price: NotRequired[int]
-    """
-    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
-    """
-    sale: NotRequired[Sale | None]
-    cost: NotRequired[int | None]
-    """
-    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
-    """
-    barcode: NotRequired[str | None]
-    """
-    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
-    """
-    weight_grams: NotRequired[int | None]
-    """
-    Weight in grams, 1 to 10^9 (1,000 tonnes).
-    """
-    track_stock: NotRequired[bool]
-    """
-    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
-    """
-    components: NotRequired[list[Component] | None]
-    """
-    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
-    """
-    stock: NotRequired[VariantCount]
-
-
 class ProductItem(ProductSummary):
     """
     A product in a list.
@@ -5340,6 +5177,26 @@ class ReservationPage(TypedDict):
     next_cursor: NotRequired[str | None]
     """
     Value of `cursor` for the next page with the same filters; `null` on the last page.
+    """
+
+
+class ReservationPatch(TypedDict):
+    """
+    Changes of a reservation. Missing fields keep their values.
+    """
+
+    lines: NotRequired[ReservationPatchLines]
+    """
+    All lines that the reservation will have. A confirmed one can only lose unshipped units.
+    """
+    locations: NotRequired[list[str] | None]
+    """
+    Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
+    `null`, it may use all locations, and no unit moves.
+    """
+    ttl_seconds: NotRequired[int | None]
+    """
+    New lifetime of a held reservation, starting now. A reservation expires no later than 7 days after it was created.
     """
 
 
@@ -5742,6 +5599,73 @@ class UniqueInput(TypedDict):
     """
 
 
+class VariantInput(TypedDict):
+    """
+    The fields of one thing that a shopper can buy.
+    """
+
+    sku: str
+    """
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    """
+    options: NotRequired[VariantInputOptions]
+    """
+    Its value for each of at most 8 options. No other variant of the product may have the same values.
+    """
+    position: NotRequired[int | None]
+    """
+    Position among the variants, 0 to 10^9. Without one, it goes after the others.
+    """
+    enabled: NotRequired[bool]
+    """
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    """
+    description: NotRequired[str]
+    """
+    Plain text that adds to the product's description: at most 50,000 characters.
+    """
+    regular_price: int
+    """
+    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    """
+    sale: NotRequired[Sale | None]
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    """
+    barcode: NotRequired[str | None]
+    """
+    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
+    """
+    weight_grams: NotRequired[int | None]
+    """
+    Weight in grams, 1 to 10^9 (1,000 tonnes).
+    """
+    track_stock: NotRequired[bool]
+    """
+    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    """
+    components: NotRequired[VariantInputComponents]
+    """
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    """
+    image_ids: NotRequired[VariantInputImageIds]
+    """
+    Ids of the product's images that show this variant.
+    """
+    attributes: NotRequired[Attributes]
+    """
+    Properties that add to the product's `attributes`, with the same bounds.
+    """
+    private_attributes: NotRequired[Attributes]
+    """
+    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    """
+    stock: NotRequired[VariantCount]
+
+
 class VariantItem(Variant):
     """
     A variant with what is needed to show it alone.
@@ -5859,7 +5783,7 @@ class WebhookInput(TypedDict):
     """
     Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
     """
-    headers: NotRequired[dict[str, str]]
+    headers: NotRequired[WebhookInputHeaders]
     """
     Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
     keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
@@ -6077,6 +6001,17 @@ class ChangedJobs(TypedDict):
     """
 
 
+class ConfirmationInput(TypedDict):
+    """
+    The paid units of a reservation.
+    """
+
+    lines: NotRequired[ConfirmationInputLines]
+    """
+    The paid lines, with at most the reserved quantity of each. The rest is released. Omit the field to confirm all lines.
+    """
+
+
 class CountLine1(TypedDict):
     """
     A rejected line.
@@ -6096,6 +6031,22 @@ CountLine: TypeAlias = CountLine1 | CountLine2 | CountLine3
 """
 A line of the response to stock counts.
 """
+
+
+class FulfillmentInput(TypedDict):
+    """
+    A shipment.
+    """
+
+    lines: NotRequired[FulfillmentInputLines]
+    """
+    The shipped units. Omit the field to ship all unshipped units that are on the shelf.
+    """
+    location: NotRequired[str | None]
+    """
+    Code of the location that ships them. By default, units leave from where they are allocated. Backordered units, and those of `lines`
+    that are missing from their shelf, leave from the first locations that have free units.
+    """
 
 
 class ImportLine1(TypedDict):
@@ -6389,6 +6340,10 @@ class Offer(TypedDict):
     With `details=true`: the lowest price of the 30 days before the sale began. It is missing unless the variant has been public
     since the start of those days.
     """
+    partial_prior_price: NotRequired[PartialPriorPrice]
+    """
+    With `details=true`, in place of `lowest_prior_price` for a variant that is new or was hidden for a week or more.
+    """
     availability: Availability
     can_order: NotRequired[bool]
     """
@@ -6440,6 +6395,104 @@ class Product(ProductDetails):
     """
     Variants by position, at most 2,048.
     """
+
+
+class ProductInput(TypedDict):
+    """
+    A new product with its variants.
+    """
+
+    name: str
+    """
+    Name: 1 to 200 characters.
+    """
+    slug: NotRequired[str]
+    """
+    Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
+    empty, it is derived from the name. Earlier slugs keep working until another product takes them.
+    """
+    description: NotRequired[str]
+    """
+    Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`.
+    """
+    description_html: NotRequired[str | None]
+    """
+    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
+    only `description` removes it, and changing only this field replaces `description`.
+    """
+    seo_title: NotRequired[str | None]
+    """
+    Title for search engines: 1 to 200 characters.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Summary for search engines: 1 to 1,000 characters.
+    """
+    status: NotRequired[ProductStatus]
+    """
+    Status; the default is `draft`.
+    """
+    categories: NotRequired[list[str] | None]
+    """
+    Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
+    and `Men/Tops` also creates its parent `Men`.
+    """
+    options: NotRequired[list[ProductOption] | None]
+    """
+    The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added.
+    """
+    attributes: NotRequired[Attributes]
+    """
+    At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists.
+    """
+    private_attributes: NotRequired[Attributes]
+    """
+    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    """
+    currency: NotRequired[str | None]
+    """
+    ISO 4217 code of the currency of the amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
+    """
+    variants: NotRequired[list[VariantInput] | None]
+    """
+    The variants. Leave it out to state the fields of a single variant, such as `sku` and `regular_price`, at the top level.
+    """
+    sku: NotRequired[str]
+    """
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    """
+    enabled: NotRequired[bool]
+    """
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    """
+    regular_price: NotRequired[int]
+    """
+    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    """
+    sale: NotRequired[Sale | None]
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    """
+    barcode: NotRequired[str | None]
+    """
+    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
+    """
+    weight_grams: NotRequired[int | None]
+    """
+    Weight in grams, 1 to 10^9 (1,000 tonnes).
+    """
+    track_stock: NotRequired[bool]
+    """
+    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    """
+    components: NotRequired[list[Component] | None]
+    """
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    """
+    stock: NotRequired[VariantCount]
 
 
 class ProductList(TypedDict):

@@ -2922,8 +2922,9 @@ export interface components {
              * @description Kinds of jobs that the worker supports. Parked jobs of these kinds become available again. Without this list, parked
              *     jobs of all kinds are offered again once a minute.
              */
-            kinds?: string[];
+            kinds?: components["schemas"]["ClaimInputKinds"];
         };
+        ClaimInputKinds: string[];
         /** @description Claimed job. */
         ClaimedJob: {
             /**
@@ -3092,8 +3093,9 @@ export interface components {
         /** @description The paid units of a reservation. */
         ConfirmationInput: {
             /** @description The paid lines, with at most the reserved quantity of each. The rest is released. Omit the field to confirm all lines. */
-            lines?: components["schemas"]["Line"][];
+            lines?: components["schemas"]["ConfirmationInputLines"];
         };
+        ConfirmationInputLines: components["schemas"]["Line"][];
         /**
          * @description State of a connection.
          * @enum {string}
@@ -3566,7 +3568,7 @@ export interface components {
         /** @description A shipment. */
         FulfillmentInput: {
             /** @description The shipped units. Omit the field to ship all unshipped units that are on the shelf. */
-            lines?: components["schemas"]["Line"][];
+            lines?: components["schemas"]["FulfillmentInputLines"];
             /**
              * @description Code of the location that ships them. By default, units leave from where they are allocated. Backordered units, and those of `lines`
              *     that are missing from their shelf, leave from the first locations that have free units.
@@ -3574,6 +3576,7 @@ export interface components {
              */
             location?: string | null;
         };
+        FulfillmentInputLines: components["schemas"]["Line"][];
         /**
          * @description Kind of a change.
          * @enum {string}
@@ -4333,20 +4336,10 @@ export interface components {
              *     ]
              */
             scopes: components["schemas"]["Scope"][];
-            /**
-             * @description Queues to which the key is limited. The caller must have all of them. By default the key has the same queues as the caller.
-             * @example [
-             *       "mail"
-             *     ]
-             */
-            queues?: string[];
-            /**
-             * @description Rate limits to which the key is restricted. The caller must have all of them. By default the key has the same limits as the caller.
-             * @example [
-             *       "searches"
-             *     ]
-             */
-            limits?: string[];
+            /** @description Queues to which the key is limited. The caller must have all of them. By default the key has the same queues as the caller. */
+            queues?: components["schemas"]["KeyInputQueues"];
+            /** @description Rate limits to which the key is restricted. The caller must have all of them. By default the key has the same limits as the caller. */
+            limits?: components["schemas"]["KeyInputLimits"];
             /**
              * Format: int64
              * @description Lifetime in seconds. The maximum, which is also the default, is the remaining lifetime of the key that creates this one, or
@@ -4354,6 +4347,18 @@ export interface components {
              */
             expires_in_seconds?: number;
         };
+        /**
+         * @example [
+         *       "searches"
+         *     ]
+         */
+        KeyInputLimits: string[];
+        /**
+         * @example [
+         *       "mail"
+         *     ]
+         */
+        KeyInputQueues: string[];
         /** @description Page of API keys. */
         KeyPage: {
             /** @description API keys, newest first. */
@@ -4499,11 +4504,8 @@ export interface components {
             per?: components["schemas"]["LimitPer"];
             /** @description Callers that the limit applies to; default `all`. */
             callers?: components["schemas"]["LimitCallers"];
-            /**
-             * @description Routes that the limit applies to, from `routes` of `GET /v1/limits`; default all of them.
-             * @example []
-             */
-            routes?: string[];
+            /** @description Routes that the limit applies to, from `routes` of `GET /v1/limits`; default all of them. */
+            routes?: components["schemas"]["LimitInputRoutes"];
             /** @description Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`, and `deny` is not allowed. */
             fallback?: components["schemas"]["Fallback"];
             /**
@@ -4523,6 +4525,8 @@ export interface components {
             /** @description How many tokens a bucket has before its first use; default `auto`. On routes, it is always `full`. */
             initial?: components["schemas"]["InitialTokens"];
         };
+        /** @example [] */
+        LimitInputRoutes: string[];
         /** @description List of rate limits. */
         LimitList: {
             /** @description Limits from the configuration file, then at most 1,000 stored limits, sorted by name. */
@@ -4795,6 +4799,8 @@ export interface components {
              *     since the start of those days.
              */
             lowest_prior_price?: components["schemas"]["Money"];
+            /** @description With `details=true`, in place of `lowest_prior_price` for a variant that is new or was hidden for a week or more. */
+            partial_prior_price?: components["schemas"]["PartialPriorPrice"];
             availability: components["schemas"]["Availability"];
             /** @description With `quantity`: whether a new cart could reserve that many now, including backorders. */
             can_order?: boolean;
@@ -4869,6 +4875,14 @@ export interface components {
             availability: components["schemas"]["Availability"];
             /** @description With `details=true` and the scope `stock:read`: the sellable locations that have units. */
             locations?: components["schemas"]["VariantStock"][];
+        };
+        /** @description The lowest price at which a variant could be bought before its sale, if it was public for only a part of those 30 days. */
+        PartialPriorPrice: components["schemas"]["Money"] & {
+            /**
+             * Format: date-time
+             * @description Start of the time that the price covers, at most 30 days before the sale began.
+             */
+            since: string;
         };
         /** @description A password, and the link that allows setting it. */
         PasswordInput: {
@@ -5054,7 +5068,7 @@ export interface components {
              * @example EUR
              */
             currency: string;
-            /** @description The regular price, while a sale is in effect. */
+            /** @description The regular price, while a sale is in effect. In the EU, cross out the variant's `lowest_prior_price` instead. */
             compare_at?: components["schemas"]["Money"];
         };
         /** @description A change of the price that shoppers pay. */
@@ -5708,7 +5722,7 @@ export interface components {
         /** @description Changes of a reservation. Missing fields keep their values. */
         ReservationPatch: {
             /** @description All lines that the reservation will have. A confirmed one can only lose unshipped units. */
-            lines?: components["schemas"]["Line"][];
+            lines?: components["schemas"]["ReservationPatchLines"];
             /**
              * @description Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
              *     `null`, it may use all locations, and no unit moves.
@@ -5721,6 +5735,7 @@ export interface components {
              */
             ttl_seconds?: number | null;
         };
+        ReservationPatchLines: components["schemas"]["Line"][];
         /**
          * @description The state of a reservation.
          * @enum {string}
@@ -6422,6 +6437,11 @@ export interface components {
             /** @description The price that a shopper pays. It follows the start or end of a sale within about a second. */
             price: components["schemas"]["Price"];
             /**
+             * @description During a sale: the lowest price of the 30 days before it began, which can be below `price`. It is missing unless the variant has
+             *     been public since the start of those days. Only product pages, product lists and search results have it.
+             */
+            lowest_prior_price?: components["schemas"]["Money"];
+            /**
              * Format: int64
              * @description The shop's cost for one unit, in minor units. Only callers with `catalog:write` get it.
              * @example 2150
@@ -6480,15 +6500,8 @@ export interface components {
              * @example TENT-0042
              */
             sku: string;
-            /**
-             * @description Its value for each of at most 8 options. No other variant of the product may have the same values.
-             * @example {
-             *       "Size": "M"
-             *     }
-             */
-            options?: {
-                [key: string]: string;
-            };
+            /** @description Its value for each of at most 8 options. No other variant of the product may have the same values. */
+            options?: components["schemas"]["VariantInputOptions"];
             /**
              * Format: int64
              * @description Position among the variants, 0 to 10^9. Without one, it goes after the others.
@@ -6528,14 +6541,24 @@ export interface components {
              * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
              *     ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
              */
-            components?: components["schemas"]["Component"][];
+            components?: components["schemas"]["VariantInputComponents"];
             /** @description Ids of the product's images that show this variant. */
-            image_ids?: string[];
+            image_ids?: components["schemas"]["VariantInputImageIds"];
             /** @description Properties that add to the product's `attributes`, with the same bounds. */
             attributes?: components["schemas"]["Attributes"];
             /** @description Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched. */
             private_attributes?: components["schemas"]["Attributes"];
             stock?: components["schemas"]["VariantCount"];
+        };
+        VariantInputComponents: components["schemas"]["Component"][];
+        VariantInputImageIds: string[];
+        /**
+         * @example {
+         *       "Size": "M"
+         *     }
+         */
+        VariantInputOptions: {
+            [key: string]: string;
         };
         /** @description A variant with what is needed to show it alone. */
         VariantItem: components["schemas"]["Variant"] & {
@@ -6714,13 +6737,16 @@ export interface components {
             /**
              * @description Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
              *     keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
-             * @example {
-             *       "X-Api-Key": "gateway-token"
-             *     }
              */
-            headers?: {
-                [key: string]: string;
-            };
+            headers?: components["schemas"]["WebhookInputHeaders"];
+        };
+        /**
+         * @example {
+         *       "X-Api-Key": "gateway-token"
+         *     }
+         */
+        WebhookInputHeaders: {
+            [key: string]: string;
         };
         /** @description Webhooks, by name. */
         WebhookList: {
@@ -7148,6 +7174,7 @@ export type Check = components['schemas']['Check'];
 export type CheckInput = components['schemas']['CheckInput'];
 export type CheckResponse = components['schemas']['CheckResponse'];
 export type ClaimInput = components['schemas']['ClaimInput'];
+export type ClaimInputKinds = components['schemas']['ClaimInputKinds'];
 export type ClaimedJob = components['schemas']['ClaimedJob'];
 export type Claims = components['schemas']['Claims'];
 export type ClassLoad = components['schemas']['ClassLoad'];
@@ -7160,6 +7187,7 @@ export type CompletionsInput = components['schemas']['CompletionsInput'];
 export type Component = components['schemas']['Component'];
 export type ConfidenceLevel = components['schemas']['ConfidenceLevel'];
 export type ConfirmationInput = components['schemas']['ConfirmationInput'];
+export type ConfirmationInputLines = components['schemas']['ConfirmationInputLines'];
 export type ConnectionState = components['schemas']['ConnectionState'];
 export type Correction = components['schemas']['Correction'];
 export type CountLine = components['schemas']['CountLine'];
@@ -7200,6 +7228,7 @@ export type FieldError = components['schemas']['FieldError'];
 export type FieldProblem = components['schemas']['FieldProblem'];
 export type FormerSku = components['schemas']['FormerSku'];
 export type FulfillmentInput = components['schemas']['FulfillmentInput'];
+export type FulfillmentInputLines = components['schemas']['FulfillmentInputLines'];
 export type GuardAction = components['schemas']['GuardAction'];
 export type GuardChange = components['schemas']['GuardChange'];
 export type GuardChangePage = components['schemas']['GuardChangePage'];
@@ -7245,6 +7274,8 @@ export type JobsInput = components['schemas']['JobsInput'];
 export type JsonLines = components['schemas']['JsonLines'];
 export type Key = components['schemas']['Key'];
 export type KeyInput = components['schemas']['KeyInput'];
+export type KeyInputLimits = components['schemas']['KeyInputLimits'];
+export type KeyInputQueues = components['schemas']['KeyInputQueues'];
 export type KeyPage = components['schemas']['KeyPage'];
 export type LastError = components['schemas']['LastError'];
 export type Limit = components['schemas']['Limit'];
@@ -7252,6 +7283,7 @@ export type LimitBucket = components['schemas']['LimitBucket'];
 export type LimitCallers = components['schemas']['LimitCallers'];
 export type LimitDecision = components['schemas']['LimitDecision'];
 export type LimitInput = components['schemas']['LimitInput'];
+export type LimitInputRoutes = components['schemas']['LimitInputRoutes'];
 export type LimitList = components['schemas']['LimitList'];
 export type LimitOverride = components['schemas']['LimitOverride'];
 export type LimitPer = components['schemas']['LimitPer'];
@@ -7277,6 +7309,7 @@ export type OverrideInput = components['schemas']['OverrideInput'];
 export type OverrideList = components['schemas']['OverrideList'];
 export type Overview = components['schemas']['Overview'];
 export type PageVariant = components['schemas']['PageVariant'];
+export type PartialPriorPrice = components['schemas']['PartialPriorPrice'];
 export type PasswordInput = components['schemas']['PasswordInput'];
 export type PasswordLink = components['schemas']['PasswordLink'];
 export type Person = components['schemas']['Person'];
@@ -7323,6 +7356,7 @@ export type Reservation = components['schemas']['Reservation'];
 export type ReservationInput = components['schemas']['ReservationInput'];
 export type ReservationPage = components['schemas']['ReservationPage'];
 export type ReservationPatch = components['schemas']['ReservationPatch'];
+export type ReservationPatchLines = components['schemas']['ReservationPatchLines'];
 export type ReservationState = components['schemas']['ReservationState'];
 export type RetryInput = components['schemas']['RetryInput'];
 export type RetrySelection = components['schemas']['RetrySelection'];
@@ -7376,12 +7410,16 @@ export type ValidDescendants = components['schemas']['ValidDescendants'];
 export type Variant = components['schemas']['Variant'];
 export type VariantCount = components['schemas']['VariantCount'];
 export type VariantInput = components['schemas']['VariantInput'];
+export type VariantInputComponents = components['schemas']['VariantInputComponents'];
+export type VariantInputImageIds = components['schemas']['VariantInputImageIds'];
+export type VariantInputOptions = components['schemas']['VariantInputOptions'];
 export type VariantItem = components['schemas']['VariantItem'];
 export type VariantList = components['schemas']['VariantList'];
 export type VariantPatch = components['schemas']['VariantPatch'];
 export type VariantStock = components['schemas']['VariantStock'];
 export type Webhook = components['schemas']['Webhook'];
 export type WebhookInput = components['schemas']['WebhookInput'];
+export type WebhookInputHeaders = components['schemas']['WebhookInputHeaders'];
 export type WebhookList = components['schemas']['WebhookList'];
 export type WebhookSecret = components['schemas']['WebhookSecret'];
 export type CountReport = components['schemas']['CountReport'];
@@ -8702,7 +8740,7 @@ export interface operations {
                  *     scope `stock:read`
                  */
                 quantity?: number[];
-                /** @description Whether to include each item's `image` and `lowest_prior_price` */
+                /** @description Whether to include each item's `image`, and its `lowest_prior_price` or `partial_prior_price` */
                 details?: boolean;
             };
             header?: never;
