@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::LazyLock;
 
-use super::mapping::{Column, IGNORE, Mapping, names_regular_price, propose, resembled_amount};
+use super::mapping::{
+    Column, IGNORE, Mapping, likely_field, names_regular_price, propose, resembled_amount,
+};
 use super::unread::Unread;
 use super::{Format, ShopFileError, sheet};
 
@@ -289,8 +291,9 @@ impl Columns {
             || self.has(&["published", "visibility"]);
         // Without its dates, a sale would start now and never end.
         let is_unread_date = |at: usize| {
-            let field = meaning("woocommerce", &self.headers[at]);
-            self.format == Format::Stanchion && matches!(field, Some("sale_start" | "sale_end"))
+            let field = likely_field(&self.headers[at]);
+            self.format == Format::Stanchion
+                && matches!(field, Some("sale_starts_at" | "sale_ends_at"))
         };
         // A column such as `Stock status` must not take the field of one that has the numbers.
         let is_open = |at| undecided.is_empty() || undecided.contains(&at) || is_unread_date(at);

@@ -121,7 +121,7 @@ pub(super) fn names_regular_price(header: &str) -> bool {
 }
 
 /// Prefers what a header means in WooCommerce, where `In stock?` only resembles a quantity.
-fn likely_field(header: &str) -> Option<&'static str> {
+pub(super) fn likely_field(header: &str) -> Option<&'static str> {
     match meaning("woocommerce", header) {
         Some("price") => Some("regular_price"),
         Some("sale_start") => Some("sale_starts_at"),

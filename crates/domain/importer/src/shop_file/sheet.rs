@@ -116,7 +116,7 @@ impl<R: Read + Seek> Sheet<R> {
         let has = |name: &str| seen.iter().any(|column| *column == name);
         if has(PRICE) && has("regular_price") {
             if has("sale_price") {
-                let reason = "the file has `price` beside `regular_price` and `sale_price`, which decide what shoppers pay: map `price` to `ignore`";
+                let reason = "the file has `price` beside `regular_price` and `sale_price`, which decide what shoppers pay: map `price` to `ignore`, and choose the format `stanchion`";
                 return Err(table.columns.refusal(reason.to_owned()));
             }
             // A column such as `New price` is meant to replace `price`, and not to be crossed out beside it.

@@ -1,7 +1,7 @@
 //! The proposals and the advice in refusals, followed to the letter.
 
 use stanchion_importer::ImportOptions;
-use stanchion_importer::shop_file::{Mapping, ShopFileError};
+use stanchion_importer::shop_file::{Format, Mapping, ShopFileError};
 use stanchion_testkit::assert_contains;
 
 use crate::subject::Subject;
@@ -14,8 +14,17 @@ const NOT_ON_SALE: Prices = (2000, None);
 
 /// Imports a file with the user's `own` mapping, and accepts all proposals. Returns the reason of a refusal that has none.
 async fn follow(subject: &Subject, file: &str, own: &[&str]) -> Result<(), String> {
+    follow_as(None, subject, file, own).await
+}
+
+async fn follow_as(
+    format: Option<Format>,
+    subject: &Subject,
+    file: &str,
+    own: &[&str],
+) -> Result<(), String> {
     let mut mapping = Mapping {
-        format: None,
+        format,
         columns: own.iter().map(|text| text.parse().unwrap()).collect(),
     };
     loop {
@@ -82,8 +91,22 @@ async fn the_proposed_mapping_keeps_a_sale() {
 async fn the_proposed_mapping_keeps_the_end_of_a_sale() {
     let (subject, _file) = Subject::sqlite().await;
     let end = "2149-12-31T20:00:00Z";
-    for (sku, header) in [("A", "sku"), ("B", "SKU")] {
-        let header = format!("{header},Name,Tags,Regular price,Sale price,Date sale price ends");
+    for (sku, header) in [
+        (
+            "A",
+            "sku,Name,Tags,Regular price,Sale price,Date sale price ends",
+        ),
+        (
+            "B",
+            "SKU,Name,Tags,Regular price,Sale price,Date sale price ends",
+        ),
+        ("C", "sku,name,tags,price,special_price,special_to_date"),
+        ("D", "Item no,Title,Tags,Regular Price,Price,Sale ends"),
+        (
+            "E",
+            "Item no,Title,Tags,Retail,Offer price,Sale Price Dates To",
+        ),
+    ] {
         let file = format!("{header}\n{sku},Lamp,brass,20,15,{end}");
         follow(&subject, &file, &[]).await.unwrap();
         let sale = subject.stored(sku).await.variants[0].fields.sale.unwrap();
@@ -115,10 +138,16 @@ async fn no_proposal_ignores_a_price_or_a_quantity() {
 #[tokio::test]
 async fn the_advice_for_a_further_price_leads_to_the_right_prices() {
     let (subject, _file) = Subject::sqlite().await;
-    let three = "sku,name,Price,Regular Price,Sale Price\nA,Lamp,15,20,15";
+    let three = "SKU,Name,Price,Regular Price,Sale Price\nA,Lamp,15,20,15";
     let reason = follow(&subject, three, &[]).await.unwrap_err();
-    assert_contains(&reason, "map `price` to `ignore`");
-    follow(&subject, three, &["price=ignore"]).await.unwrap();
+    assert_contains(
+        &reason,
+        "map `price` to `ignore`, and choose the format `stanchion`",
+    );
+    let own_format = Some(Format::Stanchion);
+    follow_as(own_format, &subject, three, &["price=ignore"])
+        .await
+        .unwrap();
     assert_eq!(prices(&subject, "A").await, ON_SALE);
 
     let two = "sku,name,Price,List price\nB,Lamp,15,20";

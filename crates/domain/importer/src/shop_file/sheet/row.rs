@@ -320,7 +320,8 @@ impl SheetRow {
             .starts_at
             .or(None)
             .or(sale_cells.ends_at.or(None));
-        if date.is_some() && old_sale.is_none() && self.get("sale_price").is_none() {
+        let has_price = self.get("sale_price").is_some() || sale_cells.price != Cell::Unknown;
+        if date.is_some() && old_sale.is_none() && !has_price {
             errors.push(error("sale_price", "is required for a sale with dates"));
         }
         if sale != old_sale {
