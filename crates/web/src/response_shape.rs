@@ -59,7 +59,8 @@ impl ResponseShape {
         self
     }
 
-    /// Also recognizes the objects in a top-level field by their own markers, because a client may put them into a body of its own.
+    /// Recognizes the objects in a top-level field by their own markers. A client may put them into a body of its own, or add one of its
+    /// own to a response.
     #[must_use]
     pub fn with_part(mut self, name: &str, markers: &'static [&'static str]) -> Self {
         self.fields.entry(name.to_owned()).or_default().markers = markers;
@@ -123,9 +124,11 @@ impl ResponseShape {
         if let Some(name) = VIEW_MARKERS.iter().find(|name| object.contains_key(**name)) {
             return Err(format!("/{name}"));
         }
-        let has_markers =
-            !self.markers.is_empty() && self.markers.iter().all(|name| object.contains_key(*name));
-        let is_response = is_in_response || has_markers;
+        let is_response = if self.markers.is_empty() {
+            is_in_response
+        } else {
+            self.markers.iter().all(|name| object.contains_key(*name))
+        };
         if is_response {
             object.retain(|name, _| {
                 let is_known = self.fields.contains_key(name);

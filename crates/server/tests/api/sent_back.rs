@@ -268,6 +268,16 @@ async fn a_variant_is_recognized_in_a_handwritten_body() {
 }
 
 #[tokio::test]
+async fn a_handwritten_variant_in_a_response_stays_strict() {
+    let shop = Shop::start().await;
+    let mut page = shop.get(PRODUCT).await;
+    let variants = page["variants"].as_array_mut().unwrap();
+    let pointer = format!("/variants/{}/enabeld", variants.len());
+    variants.push(json!({"sku": "NEW", "regular_price": 1, "enabeld": false}));
+    shop.put(PRODUCT, &page).invalid_at(&pointer).await;
+}
+
+#[tokio::test]
 async fn the_header_escapes_hostile_names_and_is_bounded() {
     let shop = Shop::start().await;
     let response = shop.get("/v1/shop").await;
