@@ -34,6 +34,7 @@ on_both_databases! {
     a_stored_limit_protects_its_routes_until_it_is_changed
     the_number_of_limits_on_routes_is_bounded
     an_update_of_a_limit_keeps_omitted_fields
+    debts_from_checks_do_not_follow_a_limit_to_a_route
 }
 
 async fn a_stored_limit_protects_its_routes_until_it_is_changed(world: World) {
@@ -265,6 +266,23 @@ async fn a_check_cannot_drain_a_limit_on_routes() {
         .fetch()
         .ok()
         .await;
+}
+
+async fn debts_from_checks_do_not_follow_a_limit_to_a_route(world: World) {
+    put(&world, "moved", json!({"durable": true}))
+        .created()
+        .await;
+    let key = world.key(&[Scope::LimitsCheck]).await;
+    let check = world.post_as(&key, "/v1/limits/check");
+    check
+        .json(&drain("moved", "GET /v1/categories"))
+        .fetch()
+        .ok()
+        .await;
+    let on_route = json!({"per": "route", "routes": ["GET /v1/categories"]});
+    put(&world, "moved", on_route).ok().await;
+    assert_eq!(world.get(CATEGORIES).status().await, 200);
+    assert_eq!(world.get(CATEGORIES).status().await, 429);
 }
 
 #[tokio::test]

@@ -11,9 +11,10 @@ use crate::{Limit, LimitName};
 pub(super) const NEXT_VERSION: &str =
     "UPDATE stanchion_limiter.revision SET version = version + 1 WHERE id = 1 RETURNING version";
 pub(super) const VERSION: &str = "SELECT version FROM stanchion_limiter.limits WHERE name = $1";
+const DELETE_HISTORY: &str = "DELETE FROM stanchion_limiter.histories WHERE name = $1";
 pub(super) const DELETE: [&str; 3] = [
     "DELETE FROM stanchion_limiter.limits WHERE name = $1",
-    "DELETE FROM stanchion_limiter.histories WHERE name = $1",
+    DELETE_HISTORY,
     "DELETE FROM stanchion_limiter.overrides WHERE name = $1",
 ];
 pub(super) const DELETE_OVERRIDE: &str =
@@ -71,6 +72,16 @@ impl LimitChange {
         }
         if placement.is_some() && self.others_placed().await? >= max_placed {
             return Err(RegistryError::TooManyPlaced { max: max_placed });
+        }
+        // Any application could run up debts while the limit was for checks. Without its history, the limit gets new buckets.
+        if placement.is_some()
+            && self
+                .find()
+                .await?
+                .is_some_and(|old| old.placement.is_none())
+        {
+            let delete = self.query("limit_delete", DELETE_HISTORY);
+            delete.run_in(&mut self.tx, |_| Ok(())).await?;
         }
         let row = LimitRow::of(limit)?;
         let put = self
