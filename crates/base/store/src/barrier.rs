@@ -1,12 +1,8 @@
 //! Waits until the synchronous standby has the writes that a caller has only read.
 
-mod warnings;
-
 use std::sync::Arc;
 
-use sqlx::{Executor as _, PgConnection};
-
-use crate::postgres::ServerState;
+use crate::postgres::{PgQuery, ServerState, query};
 use crate::{Batcher, Postgres, Reserved, StoreError};
 
 const REPLICATE: &str = "SELECT stanchion_store.replicate_at_commit()";
@@ -55,10 +51,10 @@ impl Barrier {
         )))
     }
 
-    /// Makes the commit of an open transaction wait in the same way, even if it writes nothing. It does not notice a cancellation.
-    pub async fn at_commit(transaction: &mut PgConnection) -> Result<(), StoreError> {
-        transaction.execute(REPLICATE).await?;
-        Ok(())
+    /// Returns a statement that makes the commit of its transaction wait in the same way, even if that writes nothing. It does not notice a
+    /// cancellation.
+    pub fn at_commit() -> PgQuery {
+        query(REPLICATE)
     }
 }
 
@@ -85,7 +81,7 @@ impl Barriers {
     }
 
     pub(crate) fn take(&self) -> Barrier {
-        let server = self.postgres.server_state();
+        let server = self.postgres.pool().server_state();
         Barrier(
             server
                 .has_synchronous_standby
@@ -96,21 +92,14 @@ impl Barriers {
 
 async fn commit(postgres: &Postgres) -> Result<ServerState, StoreError> {
     let commit = async {
-        // A new connection can get unrelated warnings, so it is opened first.
         let mut connection = postgres.acquire().await?;
-        let statement = async move {
-            let query = sqlx::query(REPLICATE_WITH_STATE);
-            let row = query.fetch_one(&mut *connection).await?;
-            connection.finish().await?;
-            ServerState::from_row(&row)
-        };
-        let (state, has_warned) = warnings::watch(statement).await;
+        let row = query(REPLICATE_WITH_STATE).fetch_one(&mut connection).await;
         // The text depends on the server's language, so any warning counts.
-        if has_warned {
+        if connection.has_warned() {
             let reason = "the wait was interrupted".to_owned();
             return Err(StoreError::CommitUnknown(reason));
         }
-        Ok(state?)
+        ServerState::from_row(&row?)
     };
     postgres.timed_commit("replication_barrier", commit).await
 }

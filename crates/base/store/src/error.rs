@@ -1,9 +1,5 @@
-use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
-
-use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
 use crate::migrate::{Incompatible, MAX_WAIT, Release};
 use crate::observe::Fault;
@@ -168,75 +164,13 @@ impl StoreError {
             _ => Self::Database(error.to_string()),
         }
     }
-}
 
-impl StoreError {
     /// Like `From`, for a commit. After an I/O error the log can contain the transaction.
     pub(crate) fn of_sqlite_commit(error: &rusqlite::Error) -> Self {
-        Self::from_sqlite(error).of_lost_commit()
-    }
-
-    /// Like `From`, for a commit or a statement with its own transaction. If the connection is lost, the outcome is unknown.
-    pub fn of_commit(error: sqlx::Error) -> Self {
-        let response = match &error {
-            sqlx::Error::Database(inner) => inner.try_downcast_ref::<PgDatabaseError>(),
-            _ => None,
-        };
-        let is_rolled_back = response.map(is_rolled_back);
-        if is_rolled_back == Some(true) || Unreachable::find(&error).is_some() {
-            return Self::from(error);
-        }
-        match Self::from(error).of_lost_commit() {
-            Self::CommitUnknown(reason) => Self::CommitUnknown(reason),
-            failure if is_rolled_back.is_some() => Self::CommitUnknown(failure.to_string()),
-            known => known,
-        }
-    }
-
-    fn of_lost_commit(self) -> Self {
-        match self {
+        match Self::from_sqlite(error) {
             Self::Unavailable(reason) => Self::CommitUnknown(reason),
             other => other,
         }
-    }
-}
-
-/// The reason why there is no connection. It is wrapped in an error of `sqlx`, because statements on the pool return those.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub(crate) struct Unreachable(pub(crate) Arc<str>);
-
-impl Unreachable {
-    fn find(error: &sqlx::Error) -> Option<&Self> {
-        match error {
-            sqlx::Error::AnyDriverError(inner) => inner.downcast_ref(),
-            _ => None,
-        }
-    }
-}
-
-impl From<Unreachable> for sqlx::Error {
-    fn from(unreachable: Unreachable) -> Self {
-        Self::AnyDriverError(Box::new(unreachable))
-    }
-}
-
-/// Whether the transaction has ended with an error, and not with its connection to the server or to a pooler.
-fn is_rolled_back(error: &PgDatabaseError) -> bool {
-    let is_ended = matches!(error.severity(), PgSeverity::Panic | PgSeverity::Fatal);
-    !is_ended && !error.code().starts_with("08")
-}
-
-/// Describes an I/O error without the number of the operating system.
-fn describe(error: &io::Error) -> String {
-    match error.kind() {
-        io::ErrorKind::UnexpectedEof => "the server closed the connection".to_owned(),
-        kind if error.raw_os_error().is_some() => kind.to_string(),
-        // The TLS library's error type is private to the driver.
-        io::ErrorKind::InvalidData if error.to_string().contains("UnknownIssuer") => format!(
-            "{error}; if the database has a private certificate authority, name its PEM file with `sslrootcert` in the URL"
-        ),
-        _ => error.to_string(),
     }
 }
 
@@ -247,72 +181,6 @@ fn is_duplicate(error: &rusqlite::Error) -> bool {
         extended,
         Some(SQLITE_CONSTRAINT_PRIMARYKEY | SQLITE_CONSTRAINT_UNIQUE)
     )
-}
-
-impl From<sqlx::Error> for StoreError {
-    fn from(error: sqlx::Error) -> Self {
-        match &error {
-            sqlx::Error::PoolTimedOut => Self::Busy("no database connection is available"),
-            sqlx::Error::Database(inner) => match inner.try_downcast_ref::<PgDatabaseError>() {
-                Some(pg) => Self::from_postgres(pg),
-                None => Self::Database(error.to_string()),
-            },
-            sqlx::Error::Io(io) => Self::Unavailable(describe(io)),
-            sqlx::Error::AnyDriverError(inner) => match Unreachable::find(&error) {
-                Some(unreachable) => Self::Unavailable(unreachable.to_string()),
-                None => Self::Database(inner.to_string()),
-            },
-            sqlx::Error::Tls(_)
-            | sqlx::Error::Protocol(_)
-            | sqlx::Error::PoolClosed
-            | sqlx::Error::WorkerCrashed => Self::Unavailable(error.to_string()),
-            sqlx::Error::Configuration(_) => Self::Config(error.to_string()),
-            sqlx::Error::ColumnDecode { .. } | sqlx::Error::Decode(_) => {
-                Self::Corrupt(error.to_string())
-            }
-            _ => Self::Database(error.to_string()),
-        }
-    }
-}
-
-impl StoreError {
-    /// Maps the error codes of PostgreSQL (appendix A of its manual).
-    fn from_postgres(error: &PgDatabaseError) -> Self {
-        let code = error.code();
-        let message = error.message();
-        match code {
-            "40001" | "40P01" => Self::Conflict(message.to_owned()),
-            "23505" => Self::Duplicate(message.to_owned()),
-            "55P03" => Self::Busy(LOCK_TIMED_OUT),
-            "57014" => Self::StatementTimeout,
-            "53100" => Self::Full(Fault::Full.report(&message)),
-            // Quotas and file size limits do not have their own codes. The second routine exists since PostgreSQL 16.
-            "XX000" if matches!(error.routine(), Some("mdextend" | "mdzeroextend")) => {
-                Self::Full(Fault::Full.report(&message))
-            }
-            // PgBouncer has no code of its own for this error.
-            "08P01" if message.starts_with("unsupported startup parameter") => {
-                let advice = "for a pooler, set `database.pooler` to `transaction`";
-                Self::Unavailable(format!("{message}; {advice}"))
-            }
-            "XX001" | "XX002" => Self::Damaged(Fault::Damaged.report(&message)),
-            "58030" => Self::Unavailable(Fault::Disk.report(&message)),
-            "25006" => {
-                let reason = Fault::ReadOnly.report(&message);
-                Self::ReadOnly(format!(
-                    "{reason}; it is a standby, or `default_transaction_read_only` is set"
-                ))
-            }
-            "53300" => Self::Busy("the database server has reached its connection limit"),
-            // Shutdown, crash, startup, idle transaction timeout.
-            "57P01" | "57P02" | "57P03" | "25P03" => Self::Unavailable(message.to_owned()),
-            // Connection errors, rejected logins, a missing database and system errors.
-            _ if ["08", "28", "3D", "58"].contains(&code.get(..2).unwrap_or_default()) => {
-                Self::Unavailable(message.to_owned())
-            }
-            _ => Self::Database(format!("{message} ({code})")),
-        }
-    }
 }
 
 #[cfg(test)]
@@ -341,14 +209,14 @@ mod tests {
 
     #[test]
     fn a_lost_connection_makes_only_a_commit_unknown() {
-        let lost = || sqlx::Error::Io(std::io::ErrorKind::ConnectionReset.into());
+        let lost = || crate::postgres::PgError::lost("connection reset");
         let before = StoreError::from(lost());
         assert!(matches!(before, StoreError::Unavailable(_)), "{before}");
         let during = StoreError::of_commit(lost());
         assert!(matches!(during, StoreError::CommitUnknown(_)), "{during}");
-        let never_begun = StoreError::of_commit(sqlx::Error::PoolTimedOut);
+        let never_begun = StoreError::of_commit(StoreError::Busy("no connection").into());
         assert!(matches!(never_begun, StoreError::Busy(_)), "{never_begun}");
-        let unreachable = StoreError::of_commit(Unreachable("refused".into()).into());
+        let unreachable = StoreError::of_commit(StoreError::Unavailable("refused".into()).into());
         assert!(
             matches!(unreachable, StoreError::Unavailable(_)),
             "{unreachable}"

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension as _};
-use sqlx::PgConnection;
 
+use crate::postgres::{InTransaction as _, PgQuery, PgTransaction, query, query_as};
 use crate::store::{Backend, Store};
 use crate::{StoreError, Tx, TxKind};
 
@@ -102,27 +102,25 @@ impl IdempotencyKey {
 
     async fn claim_postgres(
         &self,
-        connection: &mut PgConnection,
+        tx: &mut PgTransaction,
         keep_us: i64,
     ) -> Result<Claim, StoreError> {
-        let claimed = sqlx::query(CLAIM_POSTGRES)
-            .bind(&self.caller)
-            .bind(&self.route)
-            .bind(&self.key)
-            .bind(self.fingerprint.as_slice())
-            .bind(keep_us)
-            .execute(&mut *connection)
-            .await?;
-        if claimed.rows_affected() == 1 {
+        // The claim writes, so it cannot travel with `BEGIN`.
+        Box::pin(tx.begin()).await?;
+        let claim = self
+            .identify(query(CLAIM_POSTGRES))
+            .bind(self.fingerprint)
+            .bind(keep_us);
+        if claim.execute(&mut *tx).await? == 1 {
             return Ok(Claim::Fresh);
         }
-        let row: Option<StoredRow> = sqlx::query_as(SELECT_POSTGRES)
-            .bind(&self.caller)
-            .bind(&self.route)
-            .bind(&self.key)
-            .fetch_optional(connection)
-            .await?;
-        self.judge(row)
+        let select = self.identify(query_as(SELECT_POSTGRES));
+        self.judge(select.fetch_optional(tx).await?)
+    }
+
+    /// Binds the caller, the route and the key.
+    fn identify<T>(&self, query: PgQuery<T>) -> PgQuery<T> {
+        query.bind(&self.caller).bind(&self.route).bind(&self.key)
     }
 
     fn judge(&self, row: Option<StoredRow>) -> Result<Claim, StoreError> {
@@ -160,16 +158,12 @@ impl IdempotencyKey {
                     .await
             }
             TxKind::Postgres(tx) => {
-                sqlx::query(RESPONSE_POSTGRES)
-                    .bind(&self.caller)
-                    .bind(&self.route)
-                    .bind(&self.key)
+                let respond = self
+                    .identify(query(RESPONSE_POSTGRES))
                     .bind(i64::from(response.status))
                     .bind(&response.headers)
-                    .bind(&response.body)
-                    .execute(&mut **tx)
-                    .await?;
-                Ok(())
+                    .bind(&response.body);
+                Ok(tx.defer(respond.into()).await?)
             }
         }
     }
@@ -195,7 +189,8 @@ impl IdempotencyKey {
 /// nearly always new.
 ///
 /// # Errors
-/// [`StoreError::Duplicate`] if a key is known, or another error of the database. The transaction must then be rolled back.
+/// [`StoreError::Duplicate`] if a key is known, or another error of the database. The transaction must then be rolled back. On
+/// PostgreSQL the statement travels with the commit, which then returns the error.
 pub async fn store_responses(
     tx: &mut Tx,
     responses: Vec<(IdempotencyKey, StoredResponse)>,
@@ -204,11 +199,10 @@ pub async fn store_responses(
     if responses.is_empty() {
         return Ok(());
     }
-    let store = tx.store().clone();
     let keep_us = micros(keep);
     let known = || StoreError::Duplicate("an idempotency key is known".to_owned());
-    match (tx.kind(), store.backend()) {
-        (TxKind::Sqlite(tx, clock), _) => {
+    match tx.kind() {
+        TxKind::Sqlite(tx, clock) => {
             let now = clock.now().as_micros();
             let store = move |connection: &Connection| {
                 responses.iter().try_for_each(|(key, response)| {
@@ -220,10 +214,10 @@ pub async fn store_responses(
             };
             tx.run(store).await
         }
-        (TxKind::Postgres(tx), Backend::Postgres(postgres)) => {
+        TxKind::Postgres(tx) => {
             let keys = responses.iter().map(|(key, _)| key);
             let values = responses.iter().map(|(_, response)| response);
-            let store = sqlx::query(STORE_POSTGRES)
+            let store = query(STORE_POSTGRES)
                 .bind(
                     keys.clone()
                         .map(|key| key.caller.as_str())
@@ -253,12 +247,11 @@ pub async fn store_responses(
                         .map(|response| response.body.as_slice())
                         .collect::<Vec<_>>(),
                 )
-                .bind(keep_us);
-            let stored = postgres.timed("idempotency_store", store.execute(&mut **tx));
-            let are_new = stored.await?.rows_affected() == responses.len() as u64;
-            are_new.then_some(()).ok_or_else(known)
+                .bind(keep_us)
+                .expect_rows(responses.len(), known)
+                .named("idempotency_store");
+            Ok(tx.defer(store.into()).await?)
         }
-        _ => unreachable!("a transaction runs on the database of its store"),
     }
 }
 
@@ -305,9 +298,9 @@ impl Store {
                 sqlite.write_unhinted("idempotency_prune", write).await
             }
             Backend::Postgres(postgres) => {
-                let prune = sqlx::query(PRUNE_POSTGRES).execute(postgres.pool());
+                let prune = query(PRUNE_POSTGRES).execute(postgres.pool().for_writes());
                 let pruned = postgres.timed("idempotency_prune", prune).await;
-                Ok(pruned.map_err(StoreError::of_commit)?.rows_affected())
+                pruned.map_err(StoreError::of_commit)
             }
         }
     }

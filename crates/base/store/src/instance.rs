@@ -1,7 +1,7 @@
-use sqlx::Executor as _;
 use stanchion_kernel::{Entropy, Ids, Uuid};
 
 use crate::feed::{Start, position_at};
+use crate::postgres::{query, query_as, query_scalar, script};
 use crate::store::{Backend, Store};
 use crate::{Postgres, Sqlite, StoreError};
 
@@ -97,12 +97,12 @@ async fn renew_postgres(
     new: Uuid,
 ) -> Result<bool, StoreError> {
     let mut tx = postgres.begin().await?;
-    let renew = sqlx::query_scalar(RENEW_POSTGRES).bind(instance).bind(new);
-    let was_copied: Option<bool> = renew.fetch_optional(&mut *tx).await?;
+    let renew = query_scalar(RENEW_POSTGRES).bind(instance).bind(new);
+    let was_copied: Option<bool> = renew.fetch_optional(&mut tx).await?;
     if was_copied == Some(true) {
-        tx.execute(CLEAR_FEED).await?;
+        script(CLEAR_FEED).execute(&mut tx).await?;
     }
-    postgres.commit(tx).await?;
+    tx.commit().await?;
     Ok(was_copied.is_some())
 }
 
@@ -140,17 +140,17 @@ async fn ensure_postgres(
 ) -> Result<(Uuid, Vec<u8>), StoreError> {
     let pool = postgres.pool();
     // A standby only allows the read.
-    let found = sqlx::query_as(SELECT_POSTGRES).fetch_optional(pool).await?;
+    let found = query_as(SELECT_POSTGRES).fetch_optional(pool).await?;
     if let Some(found) = found {
         return Ok(found);
     }
-    let ensured = sqlx::query(ENSURE_POSTGRES)
+    let ensured = query(ENSURE_POSTGRES)
         .bind(id)
         .bind(secret.as_slice())
-        .execute(pool)
+        .execute(pool.for_writes())
         .await;
     ensured.map_err(StoreError::of_commit)?;
-    Ok(sqlx::query_as(SELECT_POSTGRES).fetch_one(pool).await?)
+    Ok(query_as(SELECT_POSTGRES).fetch_one(pool).await?)
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ mod migrate;
 #[cfg(feature = "objects")]
 pub mod objects;
 pub mod observe;
-mod postgres;
+pub mod postgres;
 pub mod query;
 mod reserved;
 mod shared_reads;
@@ -35,7 +35,7 @@ pub use migrate::{
     Incompatible, MIGRATIONS, Migration, MigrationHistory, Migrations, PendingMigration, Release,
     Upgrade,
 };
-pub use postgres::{Connection, Pool, Postgres, StoredTime};
+pub use postgres::{Postgres, StoredTime};
 pub use reserved::Reserved;
 pub use shared_reads::SharedReads;
 pub use sqlite::{Sqlite, SqliteTx, restore_mark};

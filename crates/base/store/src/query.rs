@@ -20,11 +20,9 @@ use std::time::Duration;
 
 use rusqlite::Connection;
 use rusqlite::types::{FromSql, Value};
-use sqlx::postgres::types::PgInterval;
-use sqlx::postgres::{PgArguments, PgRow};
-use sqlx::{Arguments as _, AssertSqlSafe, Decode, Encode, PgExecutor, Row as _, Type};
 use stanchion_kernel::Timestamp;
 
+use crate::postgres::{Decode, Interval, Parameter, PgQuery, PgRow, query};
 use crate::statement::kept;
 use crate::{Backend, Reserved, Store, StoreError, StoredTime, Tx, TxKind};
 
@@ -38,7 +36,7 @@ pub struct Query {
     sql: &'static str,
     reserved: Option<Reserved>,
     sqlite_values: Vec<Value>,
-    postgres_values: PgArguments,
+    postgres: PgQuery,
 }
 
 /// A row of a [`Query`].
@@ -59,17 +57,14 @@ impl Query {
             sql,
             reserved: None,
             sqlite_values: Vec::new(),
-            postgres_values: PgArguments::default(),
+            postgres: query(for_postgres(sql)),
         }
     }
 
     /// Adds the next value: first `$1`, then `$2`.
-    ///
-    /// # Panics
-    /// If the value has more than 2 GiB.
     pub fn bind<T>(self, value: T) -> Self
     where
-        T: Clone + Into<Value> + for<'q> Encode<'q, sqlx::Postgres> + Type<sqlx::Postgres>,
+        T: Clone + Into<Value> + Parameter,
     {
         self.bind_each(value.clone().into(), value)
     }
@@ -80,11 +75,7 @@ impl Query {
             i64::try_from(duration.as_micros())
                 .map_or(MAX_DURATION_US, |us| us.min(MAX_DURATION_US))
         });
-        let interval = micros.map(|microseconds| PgInterval {
-            microseconds,
-            ..PgInterval::default()
-        });
-        self.bind_each(micros.into(), interval)
+        self.bind_each(micros.into(), micros.map(Interval))
     }
 
     /// Adds a list of words: an array on PostgreSQL, and a text with spaces on SQLite.
@@ -92,14 +83,9 @@ impl Query {
         self.bind_each(words.join(" ").into(), words)
     }
 
-    fn bind_each<'q>(
-        mut self,
-        sqlite: Value,
-        postgres: impl Encode<'q, sqlx::Postgres> + Type<sqlx::Postgres>,
-    ) -> Self {
+    fn bind_each(mut self, sqlite: Value, postgres: impl Parameter) -> Self {
         self.sqlite_values.push(sqlite);
-        let added = self.postgres_values.add(postgres);
-        added.expect("only a value of more than 2 GiB cannot be encoded");
+        self.postgres = self.postgres.bind(postgres);
         self
     }
 
@@ -119,7 +105,7 @@ impl Query {
         match self.backend(store) {
             Backend::Sqlite(sqlite) => sqlite.read(name, self.on_sqlite(store, convert)).await,
             Backend::Postgres(postgres) => {
-                let rows = postgres.timed(name, self.on_postgres(postgres.pool()));
+                let rows = postgres.timed(name, self.postgres.fetch_all(postgres.pool()));
                 convert_all(&rows.await?, convert)
             }
         }
@@ -144,7 +130,8 @@ impl Query {
                 sqlite.write_unhinted(name, write).await
             }
             Backend::Postgres(postgres) => {
-                let rows = postgres.timed(name, self.on_postgres(postgres.pool()));
+                let rows =
+                    postgres.timed(name, self.postgres.fetch_all(postgres.pool().for_writes()));
                 convert_all(&rows.await.map_err(StoreError::of_commit)?, convert)
             }
         }
@@ -169,7 +156,7 @@ impl Query {
                 sqlite.timed(name, step).await
             }
             (TxKind::Postgres(tx), Backend::Postgres(postgres)) => {
-                let rows = postgres.timed(name, self.on_postgres(&mut **tx));
+                let rows = postgres.timed(name, self.postgres.fetch_all(tx));
                 convert_all(&rows.await?, convert)
             }
             _ => unreachable!("a transaction runs on the database of its store"),
@@ -203,13 +190,6 @@ impl Query {
             rows.and_then(|row| convert(&Row::Sqlite(row))).collect()
         }
     }
-
-    async fn on_postgres(self, executor: impl PgExecutor<'_>) -> sqlx::Result<Vec<PgRow>> {
-        // The text is safe, because it is made of the lines of a constant.
-        let sql = AssertSqlSafe(for_postgres(self.sql));
-        let query = sqlx::query_with(sql, self.postgres_values);
-        query.fetch_all(executor).await
-    }
 }
 
 fn convert_all<T>(rows: &[PgRow], convert: Convert<T>) -> Result<Vec<T>, StoreError> {
@@ -222,7 +202,7 @@ impl Row<'_> {
     /// Reads a column whose type has the same meaning in both databases.
     pub fn get<T>(&self, column: &str) -> Result<T, StoreError>
     where
-        T: FromSql + for<'r> Decode<'r, sqlx::Postgres> + Type<sqlx::Postgres>,
+        T: FromSql + for<'r> Decode<'r>,
     {
         Ok(match self {
             Self::Sqlite(row) => row.get(column)?,

@@ -7,6 +7,7 @@ use stanchion_kernel::{Clock, Entropy};
 use crate::barrier::{Barrier, Barriers};
 use crate::feed::{Audience, Hint, Listener, Start, position_at};
 use crate::observe::Fault;
+use crate::postgres::{query, query_scalar};
 use crate::{Instance, Postgres, Reserved, Sqlite, StoreConfig, StoreError, Tx, TxKind};
 
 /// A SQLite or PostgreSQL database. Cheap to clone.
@@ -131,6 +132,16 @@ impl Store {
     /// # Errors
     /// [`StoreError::Busy`] if no connection or write lock is available in time.
     pub async fn begin(&self) -> Result<Tx, StoreError> {
+        let mut tx = self.begin_with_reads().await?;
+        if let TxKind::Postgres(tx) = tx.kind() {
+            Box::pin(tx.begin()).await?;
+        }
+        Ok(tx)
+    }
+
+    /// Like [`Store::begin`], for a transaction that reads or locks before it writes. On PostgreSQL that saves a round trip, see
+    /// [`Postgres::begin_with_reads`].
+    pub async fn begin_with_reads(&self) -> Result<Tx, StoreError> {
         let (kind, permit) = match &self.0.backend {
             Backend::Sqlite(sqlite) => {
                 let clock = self.0.clock.clone();
@@ -138,7 +149,10 @@ impl Store {
             }
             Backend::Postgres(postgres) => {
                 let permit = postgres.write_permit().await?;
-                (TxKind::Postgres(postgres.begin().await?), Some(permit))
+                (
+                    TxKind::Postgres(postgres.begin_with_reads().await?),
+                    Some(permit),
+                )
             }
         };
         Ok(Tx::new(kind, self.clone(), permit))
@@ -160,7 +174,7 @@ impl Store {
                 sqlite.read("is_writable", read).await
             }
             Backend::Postgres(postgres) => {
-                let read = sqlx::query_scalar(IS_WRITABLE).fetch_one(postgres.pool());
+                let read = query_scalar(IS_WRITABLE).fetch_one(postgres.pool());
                 Ok(postgres.timed("is_writable", read).await?)
             }
         }
@@ -183,7 +197,7 @@ impl Store {
                 touched.map_err(|error| sqlite.explain(error))
             }
             Backend::Postgres(postgres) => {
-                let touch = sqlx::query(TOUCH_POSTGRES).execute(postgres.pool());
+                let touch = query(TOUCH_POSTGRES).execute(postgres.pool().for_writes());
                 postgres.timed("touch", touch).await?;
                 Ok(())
             }
@@ -201,7 +215,7 @@ impl Store {
             }
             Backend::Postgres(postgres) => {
                 postgres
-                    .timed("ping", sqlx::query(PING).execute(postgres.pool()))
+                    .timed("ping", query(PING).execute(postgres.pool()))
                     .await?;
                 Ok(())
             }

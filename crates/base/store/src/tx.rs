@@ -1,9 +1,9 @@
-use sqlx::{PgConnection, Postgres as Pg};
 use stanchion_kernel::Clock;
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::feed::Audience;
-use crate::{Backend, SqliteTx, Store, StoreError};
+use crate::postgres::{InTransaction, PgQuery, PgTransaction, script};
+use crate::{SqliteTx, Store, StoreError};
 
 /// A transaction that several crates can share. The caller commits it.
 ///
@@ -22,7 +22,7 @@ pub enum TxKind {
     /// On the writer thread of a SQLite file, with the clock for timestamps.
     Sqlite(SqliteTx, Clock),
     /// On a PostgreSQL connection.
-    Postgres(sqlx::Transaction<'static, Pg>),
+    Postgres(PgTransaction),
 }
 
 impl Tx {
@@ -48,29 +48,26 @@ impl Tx {
     /// Makes the transaction fail with [`StoreError::Busy`] after 100 ms at a locked row, because it writes for several callers, and the
     /// others should not wait. That is far below `deadlock_timeout`, so it also gives way in a deadlock. SQLite has no row locks.
     pub async fn shorten_lock_timeout(&mut self) -> Result<(), StoreError> {
-        if let (TxKind::Postgres(tx), Backend::Postgres(postgres)) =
-            (&mut self.kind, self.store.backend())
-        {
-            let set = sqlx::raw_sql("SET LOCAL lock_timeout = '100ms'").execute(&mut **tx);
-            postgres.timed("lock_timeout", set).await?;
+        if let TxKind::Postgres(tx) = &mut self.kind {
+            tx.defer(Self::short_lock_timeout().into()).await?;
         }
         Ok(())
+    }
+
+    /// Returns the statement of [`Tx::shorten_lock_timeout`], for a flight on PostgreSQL.
+    pub fn short_lock_timeout() -> PgQuery {
+        script("SET LOCAL lock_timeout = '100ms'")
     }
 
     /// Commits the transaction to disk and sends a hint to the consumers of the feed.
     ///
     /// # Errors
     /// [`StoreError::CommitUnknown`] if the connection or the disk failed during the commit. After any other error nothing
-    /// is stored.
+    /// is stored. On PostgreSQL that can also be the error of a [deferred](InTransaction::defer) statement.
     pub async fn commit(self) -> Result<(), StoreError> {
-        match (self.kind, self.store.backend()) {
-            (TxKind::Sqlite(tx, _), _) => tx.commit().await?,
-            (TxKind::Postgres(tx), Backend::Postgres(postgres)) => postgres.commit(tx).await?,
-            (TxKind::Postgres(_), Backend::Sqlite(_)) => {
-                return Err(StoreError::Database(
-                    "a transaction of another database".to_owned(),
-                ));
-            }
+        match self.kind {
+            TxKind::Sqlite(tx, _) => tx.commit().await?,
+            TxKind::Postgres(tx) => tx.commit().await?,
         }
         self.store.hints().give(self.audience);
         Ok(())
@@ -86,21 +83,21 @@ impl Tx {
                 drop(tx);
                 Ok(())
             }
-            TxKind::Postgres(tx) => Ok(tx.rollback().await?),
+            TxKind::Postgres(tx) => tx.rollback().await,
         }
     }
 }
 
-/// An open transaction that the caller commits: a [`Tx`], or a [`sqlx::Transaction`] from the application's own pool.
+/// An open transaction that the caller commits: a [`Tx`], or with the feature `sqlx` one from the application's own pool.
 ///
 /// A `sqlx` transaction must be on the same database as the store. It keeps the timeouts and the isolation level of its own
 /// connection. Its commit sends no notification, so workers and consumers of the change feed notice it at their next poll.
 pub trait Transaction: Send {
-    /// Returns the connection of a transaction on PostgreSQL.
+    /// Returns a transaction on PostgreSQL.
     ///
     /// # Errors
     /// [`StoreError::Config`] if the transaction is on SQLite.
-    fn postgres(&mut self) -> Result<&mut PgConnection, StoreError>;
+    fn postgres(&mut self) -> Result<&mut dyn InTransaction, StoreError>;
 
     /// Returns a transaction on SQLite, and the clock for its timestamps.
     ///
@@ -113,7 +110,7 @@ pub trait Transaction: Send {
 }
 
 impl Transaction for Tx {
-    fn postgres(&mut self) -> Result<&mut PgConnection, StoreError> {
+    fn postgres(&mut self) -> Result<&mut dyn InTransaction, StoreError> {
         match &mut self.kind {
             TxKind::Postgres(tx) => Ok(tx),
             TxKind::Sqlite(..) => Err(other_database()),
@@ -132,8 +129,9 @@ impl Transaction for Tx {
     }
 }
 
-impl Transaction for sqlx::Transaction<'_, Pg> {
-    fn postgres(&mut self) -> Result<&mut PgConnection, StoreError> {
+#[cfg(feature = "sqlx")]
+impl Transaction for sqlx::PgTransaction<'_> {
+    fn postgres(&mut self) -> Result<&mut dyn InTransaction, StoreError> {
         Ok(self)
     }
 

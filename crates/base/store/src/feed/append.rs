@@ -1,9 +1,9 @@
 use rusqlite::Connection;
-use sqlx::PgConnection;
 use stanchion_kernel::Timestamp;
 
 use super::Change;
-use crate::{Backend, StoreError, Tx, TxKind};
+use crate::postgres::{PgQuery, query};
+use crate::{StoreError, Tx, TxKind};
 
 const APPEND_SQLITE: &str = "INSERT INTO stanchion_store_feed (topic, key, version, kind, state, at_us) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
 const APPEND_POSTGRES: &str = "INSERT INTO stanchion_store.feed (topic, key, version, kind, state)
@@ -11,18 +11,16 @@ const APPEND_POSTGRES: &str = "INSERT INTO stanchion_store.feed (topic, key, ver
 
 /// Appends changes in a transaction of either database, like [`append_sqlite`].
 pub async fn append(tx: &mut Tx, changes: Vec<Change>) -> Result<(), StoreError> {
-    let store = tx.store().clone();
-    match (tx.kind(), store.backend()) {
-        (TxKind::Sqlite(tx, clock), _) => {
+    match tx.kind() {
+        TxKind::Sqlite(tx, clock) => {
             let now = clock.now();
             tx.run(move |connection| append_sqlite(connection, now, &changes))
                 .await
         }
-        (TxKind::Postgres(tx), Backend::Postgres(postgres)) => {
-            let append = append_postgres(tx, &changes);
-            postgres.timed("feed_append", append).await
+        TxKind::Postgres(tx) => {
+            append_postgres(&changes).execute(tx).await?;
+            Ok(())
         }
-        _ => unreachable!("a transaction runs on the database of its store"),
     }
 }
 
@@ -47,11 +45,8 @@ pub fn append_sqlite(
     Ok(())
 }
 
-/// Appends changes in the current transaction, like [`append_sqlite`].
-pub async fn append_postgres(
-    connection: &mut PgConnection,
-    changes: &[Change],
-) -> Result<(), StoreError> {
+/// Returns the statement that appends changes, like [`append_sqlite`]. It belongs behind the writes of its flight.
+pub fn append_postgres(changes: &[Change]) -> PgQuery {
     let topics: Vec<&str> = changes.iter().map(|change| change.topic.as_ref()).collect();
     let keys: Vec<&str> = changes.iter().map(|change| change.key.as_str()).collect();
     let versions: Vec<i64> = changes.iter().map(|change| change.version).collect();
@@ -60,13 +55,11 @@ pub async fn append_postgres(
         .iter()
         .map(|change| change.state.as_deref())
         .collect();
-    sqlx::query(APPEND_POSTGRES)
+    query(APPEND_POSTGRES)
         .bind(topics)
         .bind(keys)
         .bind(versions)
         .bind(kinds)
         .bind(states)
-        .execute(connection)
-        .await?;
-    Ok(())
+        .named("feed_append")
 }

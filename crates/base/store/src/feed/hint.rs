@@ -6,6 +6,7 @@ use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 
 use crate::Postgres;
+use crate::postgres::{PgError, query, script};
 
 const NOTIFY: &str = "SELECT pg_notify($1, $2)";
 const CHANNEL: &str = "stanchion_feed";
@@ -142,7 +143,7 @@ async fn send(postgres: Postgres, pending: Arc<Pending>) {
         pending.wanted.notified().await;
         let has_jobs = pending.has_jobs.swap(false, Ordering::SeqCst);
         let payload = if has_jobs { JOBS } else { "" };
-        let notify = sqlx::query(NOTIFY)
+        let notify = query(NOTIFY)
             .bind(CHANNEL)
             .bind(payload)
             .execute(postgres.pool());
@@ -155,32 +156,43 @@ async fn send(postgres: Postgres, pending: Arc<Pending>) {
 }
 
 async fn listen(postgres: Postgres, here: Subscribers) {
+    let mut is_reconnect = false;
     loop {
-        match receive(&postgres, &here).await {
+        match receive(&postgres, &here, is_reconnect).await {
             Ok(true) => {}
             Ok(false) => return,
             Err(error) => {
                 tracing::debug!(%error, "cannot receive change notifications; consumers fall back to polling");
             }
         }
+        is_reconnect = true;
         tokio::time::sleep(RECONNECT_AFTER).await;
     }
 }
 
 /// Receives hints until the connection is silent. Returns `false` if there can be none.
-async fn receive(postgres: &Postgres, here: &Subscribers) -> Result<bool, sqlx::Error> {
+async fn receive(
+    postgres: &Postgres,
+    here: &Subscribers,
+    is_reconnect: bool,
+) -> Result<bool, PgError> {
     let Some(mut listener) = postgres.pool().listener().await? else {
         return Ok(false);
     };
-    listener.listen(CHANNEL).await?;
-    loop {
-        let Ok(heard) = tokio::time::timeout(SILENCE, listener.try_recv()).await else {
-            return Ok(true);
-        };
-        here.wake(match heard? {
-            Some(notification) if notification.payload() != JOBS => Audience::Feed,
-            // `None` means that the connection was replaced, so hints for either audience may have been lost.
-            _ => Audience::FeedAndWorkers,
+    let listen = script(format!("LISTEN {CHANNEL}")).execute(&mut *listener);
+    let Ok(listening) = tokio::time::timeout(SILENCE, listen).await else {
+        return Ok(true);
+    };
+    listening?;
+    if is_reconnect {
+        // Hints for either audience may have been lost.
+        here.wake(Audience::FeedAndWorkers);
+    }
+    while let Ok(payload) = tokio::time::timeout(SILENCE, listener.notification()).await {
+        here.wake(match &*payload? {
+            JOBS => Audience::FeedAndWorkers,
+            _ => Audience::Feed,
         });
     }
+    Ok(true)
 }

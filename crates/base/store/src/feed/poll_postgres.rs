@@ -9,13 +9,12 @@
 //! Transaction ids mean nothing in another copy of the database. The first page therefore also checks that the database is still the one of
 //! the position, and reports missed changes after a restore, or a failover that may have lost commits.
 
-use sqlx::Row as _;
-use sqlx::postgres::PgRow;
 use stanchion_kernel::{Timestamp, Uuid};
 
 use super::position::{Newest, Position, Reading, Seen, Start, incarnation, until};
 use super::promotion::Log;
 use super::{Change, Entry, Kind, Read};
+use crate::postgres::{PgRow, query, query_scalar};
 use crate::{Postgres, Store, StoreError};
 
 const FIRST_PAGE: &str = include_str!("first_page_postgres.sql");
@@ -92,7 +91,7 @@ impl Postgres {
     pub async fn check_feed(&self) -> Result<bool, StoreError> {
         let check = async {
             first_page(self, &before(1), 0).await?;
-            let query = sqlx::query_scalar(HAS_TIMELINE);
+            let query = query_scalar(HAS_TIMELINE);
             Ok(query.fetch_one(self.pool()).await?)
         };
         self.timed("feed_state", check).await
@@ -135,7 +134,7 @@ pub(super) async fn rewind(
     mut position: Position,
     time: Timestamp,
 ) -> Result<Position, StoreError> {
-    let query = sqlx::query_scalar(FIRST_SINCE).bind(time.to_datetime());
+    let query = query_scalar(FIRST_SINCE).bind(time.to_datetime());
     let query = query.fetch_one(postgres.pool());
     let first: Option<i64> = postgres.timed("feed_rewind", query).await?;
     let first = first.map(i64::unsigned_abs);
@@ -151,7 +150,7 @@ pub(super) async fn rewind_to_lost(
     mut position: Position,
     lost: &Position,
 ) -> Result<Position, StoreError> {
-    let query = sqlx::query_scalar(LAST_COMMON)
+    let query = query_scalar(LAST_COMMON)
         .bind(lost.seen.newest.seq)
         .bind(Timestamp::from_micros(lost.seen.newest.at_us).to_datetime())
         .bind(&position.seen.snapshot)
@@ -201,7 +200,7 @@ async fn state_and_page(
 
 /// Newest transaction with entries that are not among the newest ones, or were pruned; 0 if there is none.
 async fn left_out(postgres: &Postgres, newest: usize) -> Result<u64, StoreError> {
-    let query = sqlx::query_scalar(LEFT_OUT).bind(i64::try_from(newest).unwrap_or(i64::MAX));
+    let query = query_scalar(LEFT_OUT).bind(i64::try_from(newest).unwrap_or(i64::MAX));
     let query = query.fetch_one(postgres.pool());
     let xid: i64 = postgres.timed("feed_left_out", query).await?;
     Ok(xid.unsigned_abs())
@@ -282,7 +281,7 @@ async fn first_page(
     seen: &Seen,
     limit: usize,
 ) -> Result<Vec<PgRow>, StoreError> {
-    let query = sqlx::query(FIRST_PAGE)
+    let query = query(FIRST_PAGE)
         .bind(&seen.snapshot)
         .bind(seen.newest.seq)
         .bind(Timestamp::from_micros(seen.newest.at_us).to_datetime())
@@ -296,7 +295,7 @@ async fn next_page(
     reading: &Reading,
     limit: usize,
 ) -> Result<Vec<PgRow>, StoreError> {
-    let query = sqlx::query(NEXT_PAGE)
+    let query = query(NEXT_PAGE)
         .bind(&seen.snapshot)
         .bind(&reading.until.snapshot)
         .bind(reading.seq)

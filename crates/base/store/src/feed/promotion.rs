@@ -10,11 +10,10 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use sqlx::Row as _;
-use sqlx::postgres::PgRow;
 use stanchion_kernel::Uuid;
 
 use super::position::Seen;
+use crate::postgres::{PgRow, query};
 use crate::{Postgres, StoreError};
 
 const RECORD: &str = include_str!("promotion_postgres.sql");
@@ -91,11 +90,11 @@ impl Log {
         has_newest_entry: bool,
     ) -> Result<(), StoreError> {
         let doubt = self.doubt(new, has_newest_entry);
-        let record = sqlx::query(RECORD)
+        let record = query(RECORD)
             .bind(format!("{:08X}", new.timeline))
             .bind(format!("{:08X}", self.timeline))
             .bind(doubt.is_none())
-            .execute(postgres.pool());
+            .execute(postgres.pool().for_writes());
         postgres.timed("feed_promotion", record).await?;
         if let Some(reason) = doubt {
             tracing::warn!(

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use crate::StoreError;
+use crate::postgres::query_scalar;
 use crate::store::{Backend, Store};
 
 const PRUNE_SQLITE: &str = "DELETE FROM stanchion_store_feed
@@ -35,10 +36,8 @@ async fn prune_chunk(store: &Store, retention: Duration) -> Result<u64, StoreErr
             sqlite.write_unhinted("feed_prune", write).await
         }
         Backend::Postgres(postgres) => {
-            let prune = sqlx::query_scalar(PRUNE_POSTGRES)
-                .bind(retention_us)
-                .bind(CHUNK);
-            let prune = prune.fetch_one(postgres.pool());
+            let prune = query_scalar(PRUNE_POSTGRES).bind(retention_us).bind(CHUNK);
+            let prune = prune.fetch_one(postgres.pool().for_writes());
             let rows: Result<i64, _> = postgres.timed("feed_prune", prune).await;
             Ok(rows.map_err(StoreError::of_commit)?.unsigned_abs())
         }

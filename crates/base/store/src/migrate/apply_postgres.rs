@@ -10,14 +10,13 @@ use std::convert::Infallible;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
-use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection};
-
 use super::history::Applied;
 use super::{
     Incompatible, MAX_WAIT, MigrationHistory, Migrations, PendingMigration, RETRY_PAUSE, Release,
     named,
 };
 use crate::error::LOCK_TIMED_OUT;
+use crate::postgres::{Executor, query, query_as, query_scalar, script};
 use crate::{Postgres, StoreError};
 
 /// Longest wait for each lock. Several such waits fit into a checkout's deadline of 2 s. It is also far below PostgreSQL's
@@ -116,45 +115,45 @@ impl Runner<'_> {
 
     async fn attempt_in_transaction(&self) -> Result<bool, StoreError> {
         let mut tx = self.postgres.begin().await?;
+        tx.remove_timeout();
         self.configure(&mut tx, LOCK_TIMEOUT).await?;
-        tx.execute(LOCK_TRANSACTION).await?;
+        script(LOCK_TRANSACTION).execute(&mut tx).await?;
         let is_missing = self.is_missing(&mut tx).await?;
         if is_missing {
             self.execute_and_record(&mut tx).await?;
         }
-        tx.commit().await.map_err(StoreError::of_commit)?;
+        tx.commit().await?;
         Ok(is_missing)
     }
 
     async fn attempt_without_transaction(&self) -> Result<bool, StoreError> {
         // The lock and the settings end with this connection, even if the future is dropped.
-        let mut connection = self.postgres.pool().detach().await?;
+        let mut connection = self.postgres.pool().disposable().await?;
         self.configure(&mut connection, LOCK_TIMEOUT).await?;
-        connection.execute(LOCK_SESSION).await?;
+        script(LOCK_SESSION).execute(&mut connection).await?;
         let is_missing = self.is_missing(&mut connection).await?;
         if is_missing {
             // Such a step blocks no request while it waits, and a timeout would throw away the index that it has built.
             self.configure(&mut connection, MAX_WAIT).await?;
-            let drops: Vec<String> = sqlx::query_scalar(INVALID_INDEXES)
+            let drops: Vec<String> = query_scalar(INVALID_INDEXES)
                 .bind(self.migration.component)
                 .bind(self.migration.step.sql)
                 .fetch_all(&mut connection)
                 .await?;
             for statement in drops {
-                connection.execute(AssertSqlSafe(statement)).await?;
+                script(statement).execute(&mut connection).await?;
             }
             self.execute_and_record(&mut connection).await?;
         }
-        connection.close().await?;
         Ok(is_missing)
     }
 
     async fn configure(
         &self,
-        connection: &mut PgConnection,
+        connection: &mut dyn Executor,
         lock_timeout: Duration,
     ) -> Result<(), StoreError> {
-        let pid: i32 = sqlx::query_scalar(SETTINGS)
+        let pid: i32 = query_scalar(SETTINGS)
             .bind(lock_timeout.as_millis().to_string())
             .bind(self.migration.step.is_transactional())
             .fetch_one(connection)
@@ -164,22 +163,22 @@ impl Runner<'_> {
     }
 
     /// Creates the crate's migration table if necessary, and looks for the step in it.
-    async fn is_missing(&self, connection: &mut PgConnection) -> Result<bool, StoreError> {
+    async fn is_missing(&self, connection: &mut dyn Executor) -> Result<bool, StoreError> {
         let PendingMigration { component, step } = self.migration;
-        connection
-            .execute(AssertSqlSafe(named(CREATE, component)))
+        script(named(CREATE, component))
+            .execute(&mut *connection)
             .await?;
-        let is_applied: bool = sqlx::query_scalar(AssertSqlSafe(named(IS_APPLIED, component)))
+        let is_applied: bool = query_scalar(named(IS_APPLIED, component))
             .bind(step.version)
             .fetch_one(connection)
             .await?;
         Ok(!is_applied)
     }
 
-    async fn execute_and_record(&self, connection: &mut PgConnection) -> Result<(), StoreError> {
+    async fn execute_and_record(&self, connection: &mut dyn Executor) -> Result<(), StoreError> {
         let PendingMigration { component, step } = self.migration;
-        connection.execute(sqlx::raw_sql(step.sql)).await?;
-        sqlx::query(AssertSqlSafe(named(RECORD, component)))
+        script(step.sql).execute(&mut *connection).await?;
+        query(named(RECORD, component))
             .bind(step.version)
             .bind(step.name)
             .bind(step.checksum())
@@ -199,7 +198,7 @@ impl Runner<'_> {
             if own_pid == 0 {
                 continue;
             }
-            let query = sqlx::query_as::<_, (i32, String)>(BLOCKER).bind(own_pid);
+            let query = query_as::<(i32, String)>(BLOCKER).bind(own_pid);
             match query.fetch_optional(self.postgres.pool()).await {
                 Ok(Some((pid, description))) => {
                     if logged_pid.replace(pid) != Some(pid) {
@@ -230,16 +229,16 @@ pub(super) async fn history(
     let mut connection = postgres.acquire().await?;
     let mut applied = Vec::new();
     for set in sets {
-        let exists: bool = sqlx::query_scalar(EXISTS)
+        let exists: bool = query_scalar(EXISTS)
             .bind(format!("stanchion_{}.migrations", set.component))
-            .fetch_one(&mut *connection)
+            .fetch_one(&mut connection)
             .await?;
         if !exists {
             continue;
         }
         let rows: Vec<(i64, String, Option<String>, Option<String>)> =
-            sqlx::query_as(AssertSqlSafe(named(APPLIED, set.component)))
-                .fetch_all(&mut *connection)
+            query_as(named(APPLIED, set.component))
+                .fetch_all(&mut connection)
                 .await?;
         for (version, checksum, applied_by, min_release) in rows {
             applied.push(Applied {

@@ -11,6 +11,7 @@ use object_store::{ObjectStoreExt as _, PutMode, PutOptions, PutPayload};
 use stanchion_kernel::{Timestamp, Uuid};
 
 use super::{Objects, ObjectsError, references};
+use crate::postgres::query_scalar;
 use crate::{Backend, StoreError};
 
 /// Name of the object that contains the owner. Keys of other objects have no capital letters.
@@ -172,7 +173,7 @@ impl Objects {
                 Ok(format!("sqlite file {}/{created}", file.ino()))
             }
             Backend::Postgres(postgres) => {
-                let read = sqlx::query_scalar(DATABASE).fetch_one(postgres.pool());
+                let read = query_scalar(DATABASE).fetch_one(postgres.pool());
                 let read = postgres.timed("object_owner", read).await;
                 let id: String = read.map_err(StoreError::from)?;
                 Ok(format!("postgres database {id}"))

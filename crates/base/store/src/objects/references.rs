@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension as _};
-use sqlx::types::time::OffsetDateTime;
 use stanchion_kernel::{Timestamp, Uuid};
+use time::OffsetDateTime;
 
 use super::ObjectKey;
+use crate::postgres::{query, query_scalar};
 use crate::{Backend, Store, StoreError, Tx, TxKind};
 
 const CLAIM_SQLITE: &str = "INSERT INTO stanchion_store_objects (key) VALUES (?1) ON CONFLICT (key) DO UPDATE SET marked_at_us = NULL WHERE doomed_at_us IS NULL";
@@ -77,8 +78,8 @@ pub(super) async fn claim(tx: &mut Tx, keys: Vec<String>) -> Result<(), StoreErr
             tx.run(step).await?
         }
         TxKind::Postgres(tx) => {
-            let claim = sqlx::query(CLAIM_POSTGRES).bind(&keys);
-            claim.execute(&mut **tx).await?.rows_affected()
+            let claim = query(CLAIM_POSTGRES).bind(&keys);
+            claim.execute(tx).await?
         }
     };
     if claimed < wanted {
@@ -101,8 +102,8 @@ pub(super) async fn refer(tx: &mut Tx, owner: Uuid, keys: Vec<String>) -> Result
             tx.run(step).await
         }
         TxKind::Postgres(tx) => {
-            let refer = sqlx::query(REFER_POSTGRES).bind(owner).bind(&keys);
-            refer.execute(&mut **tx).await?;
+            let refer = query(REFER_POSTGRES).bind(owner).bind(&keys);
+            refer.execute(tx).await?;
             Ok(())
         }
     }
@@ -120,8 +121,8 @@ pub(super) async fn refers(tx: &mut Tx, owner: Uuid, key: &str) -> Result<bool, 
             tx.run(step).await
         }
         TxKind::Postgres(tx) => {
-            let refers = sqlx::query_scalar(REFERS_POSTGRES).bind(owner).bind(key);
-            Ok(refers.fetch_one(&mut **tx).await?)
+            let refers = query_scalar(REFERS_POSTGRES).bind(owner).bind(key);
+            Ok(refers.fetch_one(tx).await?)
         }
     }
 }
@@ -138,7 +139,7 @@ pub(super) async fn newest(store: &Store, first: Uuid) -> Result<Vec<String>, St
             sqlite.read("newest_objects", read).await
         }
         Backend::Postgres(postgres) => {
-            let read = sqlx::query_scalar(NEWEST_POSTGRES).bind(first);
+            let read = query_scalar(NEWEST_POSTGRES).bind(first);
             let read = read.fetch_all(postgres.pool());
             Ok(postgres.timed("newest_objects", read).await?)
         }
@@ -157,8 +158,8 @@ pub(super) async fn release(tx: &mut Tx, owner: Uuid) -> Result<(), StoreError> 
             tx.run(step).await?
         }
         TxKind::Postgres(tx) => {
-            let release = sqlx::query_scalar(RELEASE_POSTGRES).bind(owner);
-            release.fetch_all(&mut **tx).await?
+            let release = query_scalar(RELEASE_POSTGRES).bind(owner);
+            release.fetch_all(tx).await?
         }
     };
     mark(tx, keys).await
@@ -179,8 +180,8 @@ pub(super) async fn mark(tx: &mut Tx, keys: Vec<String>) -> Result<(), StoreErro
             tx.run(step).await
         }
         TxKind::Postgres(tx) => {
-            let mark = sqlx::query(MARK_POSTGRES).bind(&keys);
-            mark.execute(&mut **tx).await?;
+            let mark = query(MARK_POSTGRES).bind(&keys);
+            mark.execute(tx).await?;
             Ok(())
         }
     }
@@ -205,10 +206,10 @@ pub(super) async fn marked(
             tx.run(step).await
         }
         TxKind::Postgres(tx) => {
-            let marked = sqlx::query_scalar(MARKED_POSTGRES)
+            let marked = query_scalar(MARKED_POSTGRES)
                 .bind(grace.as_secs_f64())
                 .bind(retry_after.as_secs_f64());
-            Ok(marked.fetch_optional(&mut **tx).await?)
+            Ok(marked.fetch_optional(tx).await?)
         }
     }
 }
@@ -225,8 +226,8 @@ pub(super) async fn is_referred(tx: &mut Tx, key: &str) -> Result<bool, StoreErr
             tx.run(step).await
         }
         TxKind::Postgres(tx) => {
-            let referred = sqlx::query_scalar(REFERRED_POSTGRES).bind(key);
-            Ok(referred.fetch_one(&mut **tx).await?)
+            let referred = query_scalar(REFERRED_POSTGRES).bind(key);
+            Ok(referred.fetch_one(tx).await?)
         }
     }
 }
@@ -242,8 +243,8 @@ pub(super) async fn unmark(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
             tx.run(step).await
         }
         TxKind::Postgres(tx) => {
-            let unmarked = sqlx::query(UNMARK_POSTGRES).bind(key);
-            Ok(unmarked.execute(&mut **tx).await?.rows_affected() > 0)
+            let unmarked = query(UNMARK_POSTGRES).bind(key);
+            Ok(unmarked.execute(tx).await? > 0)
         }
     }
 }
@@ -265,8 +266,8 @@ pub(super) async fn begin_delete(tx: &mut Tx, key: &str) -> Result<Timestamp, St
             Ok(Timestamp::from_micros(now_us))
         }
         TxKind::Postgres(tx) => {
-            let begin = sqlx::query_scalar(BEGIN_DELETE_POSTGRES).bind(key);
-            let at: OffsetDateTime = begin.fetch_one(&mut **tx).await?;
+            let begin = query_scalar(BEGIN_DELETE_POSTGRES).bind(key);
+            let at: OffsetDateTime = begin.fetch_one(tx).await?;
             Ok(Timestamp::from_datetime(at))
         }
     }
@@ -319,8 +320,8 @@ async fn end(
             tx.run(step).await
         }
         TxKind::Postgres(tx) => {
-            let end = sqlx::query(postgres).bind(key).bind(began_at.to_datetime());
-            end.execute(&mut **tx).await?;
+            let end = query(postgres).bind(key).bind(began_at.to_datetime());
+            end.execute(tx).await?;
             Ok(())
         }
     }

@@ -2,22 +2,25 @@
 
 use std::time::Duration;
 
-use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
-use sqlx::{Connection as _, Executor as _, Row as _};
+use tokio_postgres::config::SslMode;
 
-use super::timeouts;
+use super::options::Options;
+use super::wire::Wire;
+use super::{PgError, query_as};
 use crate::StoreError;
 
 /// Timeout of the first connection and of each check. It is long, because a busy server is slow to accept connections and must not count as unreachable.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Oldest supported major version of PostgreSQL.
 const MIN_VERSION: i32 = 15;
+const PROBE: &str = "SELECT current_setting('transaction_read_only')::boolean, current_setting('server_version_num')::integer,
+    current_setting('server_encoding')";
 
 /// The hosts of a URL.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Hosts {
     /// At least one host. New connections use the first one.
-    pub(super) all: Vec<PgConnectOptions>,
+    pub(super) all: Vec<Options>,
     /// Whether a read-only host counts as unreachable.
     pub(super) needs_writable: bool,
 }
@@ -32,7 +35,7 @@ pub(super) enum Selected {
 }
 
 impl Hosts {
-    pub(super) fn current(&self) -> PgConnectOptions {
+    pub(super) fn current(&self) -> Options {
         self.all[0].clone()
     }
 
@@ -55,7 +58,7 @@ impl Hosts {
         let mut standby = None;
         let mut reasons = Vec::new();
         for (index, options) in self.all.iter().enumerate() {
-            let server = name(options);
+            let server = &options.name;
             let is_read_only = probe(options).await;
             match &is_read_only {
                 Ok(Some(false)) if index == 0 => return Ok(Selected::Unchanged),
@@ -88,14 +91,16 @@ impl Hosts {
 }
 
 /// Describes the protection of a new connection. `pg_stat_ssl` cannot tell, because it shows the connection of a pooler.
-pub(super) async fn encryption(options: PgConnectOptions) -> String {
-    let server = name(&options);
-    let mode = options.get_ssl_mode();
+pub(super) async fn encryption(options: Options) -> String {
+    let server = &options.name;
+    let mode = options.config.get_ssl_mode();
+    let mut required = options.clone();
+    required.config.ssl_mode(SslMode::Require);
     let state = match (probe(&options).await, mode) {
         (Err(error), _) => &format!("fails: {error}"),
-        (_, PgSslMode::VerifyFull) => "is encrypted and verified",
-        (_, PgSslMode::Require) => "is encrypted, but NOT verified",
-        (_, PgSslMode::Prefer) if probe(&options.ssl_mode(PgSslMode::Require)).await.is_ok() => {
+        _ if options.is_verified => "is encrypted and verified",
+        (_, SslMode::Require) => "is encrypted, but NOT verified",
+        (_, SslMode::Prefer) if probe(&required).await.is_ok() => {
             "is encrypted, but NOT verified, and can fall back to clear text"
         }
         _ => "is NOT encrypted and NOT verified",
@@ -105,19 +110,19 @@ pub(super) async fn encryption(options: PgConnectOptions) -> String {
 
 /// Makes a new connection and returns whether it is read-only; `None` if the statement gets no response in time. An unsupported
 /// server is an error.
-async fn probe(options: &PgConnectOptions) -> Result<Option<bool>, StoreError> {
-    let connect = tokio::time::timeout(TIMEOUT, PgConnection::connect_with(options));
-    let mut connection = connect.await.map_err(|_| timeouts::timed_out())??;
-    // A pooler can accept connections without its server. If all its connections are in use, there is no response in time.
-    let response = connection.fetch_one("SELECT current_setting('transaction_read_only')::boolean, current_setting('server_version_num')::integer, current_setting('server_encoding')");
-    let row = tokio::time::timeout(TIMEOUT, response)
+async fn probe(options: &Options) -> Result<Option<bool>, StoreError> {
+    let mut wire = tokio::time::timeout(TIMEOUT, Wire::connect(options))
         .await
-        .ok()
-        .transpose()?;
-    connection.close().await?;
-    let Some(row) = row else { return Ok(None) };
-    check_supported(row.try_get(1)?, row.try_get(2)?)?;
-    Ok(Some(row.try_get(0)?))
+        .map_err(|_| PgError::timed_out())?
+        .map_err(|error| PgError::of_driver(&error))?;
+    // A pooler can accept connections without its server. If all its connections are in use, there is no response in time.
+    let read = query_as(PROBE).unprepared().fetch_one(&mut wire);
+    let Ok(row) = tokio::time::timeout(TIMEOUT, read).await else {
+        return Ok(None);
+    };
+    let (is_read_only, version, encoding): (bool, i32, String) = row?;
+    check_supported(version, &encoding)?;
+    Ok(Some(is_read_only))
 }
 
 /// Checks the settings `server_version_num` and `server_encoding`.
@@ -133,13 +138,6 @@ fn check_supported(version: i32, encoding: &str) -> Result<(), StoreError> {
         return Ok(());
     };
     Err(StoreError::Config(reason))
-}
-
-pub(super) fn name(options: &PgConnectOptions) -> String {
-    match options.get_socket() {
-        Some(socket) => socket.display().to_string(),
-        None => format!("{}:{}", options.get_host(), options.get_port()),
-    }
 }
 
 #[cfg(test)]

@@ -1,131 +1,177 @@
+//! The shared and the reserved connections, and the wait for one of them.
+
+use std::ops::DerefMut;
 use std::sync::Arc;
 use std::time::Duration;
 
+use deadpool::managed::PoolError;
+use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, select_ok};
-use futures_util::stream::{self, BoxStream};
-use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _};
-use sqlx::pool::PoolConnection;
-use sqlx::postgres::{PgListener, PgPoolOptions, PgQueryResult, PgRow, PgStatement, PgTypeInfo};
-use sqlx::{
-    AssertSqlSafe, Either, Error, Execute, Executor, PgConnection, PgPool, Postgres as Pg,
-    SqlSafeStr as _, SqlStr, Transaction,
-};
+use stanchion_kernel::Clock;
+use stanchion_kernel::breaker::BreakerConfig;
 use stanchion_kernel::calls::{self, CallKind};
 
-use super::connection::{Connection, Inner};
 use super::hosts::Hosts;
+use super::manager::{Connections, Lease, Manager};
 use super::reachability::Reachability;
-use crate::error::Unreachable;
+use super::request::{Kind, Request};
+use super::wire::Wire;
+use super::{Connection, Executor, Flight, PgError, Responses, ServerState, options};
+use crate::{Reserved, StoreConfig, StoreError};
 
 /// Time after which reserved work also waits for its other pool, because another caller may have taken the free connection.
 const LONG_WAIT: Duration = Duration::from_millis(100);
+/// Time for the network, in addition to the server's timeouts.
+const NETWORK: Duration = Duration::from_secs(1);
 
-/// Connections to the server. A single statement can run on the pool itself: `query.fetch_all(postgres.pool())`.
-#[derive(Clone, Debug)]
+pub(super) const EXHAUSTED: StoreError = StoreError::Busy("no database connection is available");
+
+/// Connections to the server. Reads can run on the pool itself, as in `query.fetch_all(postgres.pool())`.
+#[derive(Clone)]
 pub struct Pool {
-    connections: PgPool,
-    /// The connection of [`Reserved`](crate::Reserved) work.
-    pub(super) own: Option<PgPool>,
+    shared: Arc<Shared>,
+    pub(super) reserved: Option<Reserved>,
+    pub(super) is_for_writes: bool,
+}
+
+struct Shared {
+    connections: Connections,
+    /// One connection for each kind of [`Reserved`] work.
+    reserves: [Connections; Reserved::COUNT],
     reachability: Reachability,
-    /// Behind a pooler: the statements that begin a transaction.
-    begin: Option<Arc<str>>,
+    begin: Arc<Request>,
+    is_pooled: bool,
     /// Behind a pooler: the hosts for notifications; `None` if only the pooler is known.
-    listening: Option<Arc<Hosts>>,
+    listening: Option<Hosts>,
+    acquire_timeout: Duration,
+    statement_timeout: Duration,
+}
+
+impl std::fmt::Debug for Pool {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("Pool").field(&self.own().status()).finish()
+    }
 }
 
 impl Pool {
-    pub(super) fn direct(connections: PgPool, reachability: Reachability) -> Self {
+    pub(super) fn new(
+        config: &StoreConfig,
+        hosts: Hosts,
+        listening: Option<Hosts>,
+        clock: &Clock,
+    ) -> Self {
+        let breaker = BreakerConfig::for_timeout(config.acquire_timeout);
+        let breaker = stanchion_kernel::observe::breaker("database", breaker, clock);
+        let manager = Manager::new(&hosts, config.pooler, clock);
+        let shared = Shared {
+            connections: manager.pool(config.max_connections.max(2)),
+            reserves: std::array::from_fn(|_| manager.pool(1)),
+            reachability: Reachability::watch(hosts, breaker, move |host| {
+                tracing::warn!(host = host.name, "the database has a new primary");
+                manager.move_to(host);
+            }),
+            begin: Request::new(Kind::Begin, options::begin(config)).into(),
+            is_pooled: config.pooler,
+            listening,
+            acquire_timeout: config.acquire_timeout,
+            statement_timeout: config.statement_timeout,
+        };
         Self {
-            listening: None,
-            connections,
-            own: None,
-            reachability,
-            begin: None,
+            shared: Arc::new(shared),
+            reserved: None,
+            is_for_writes: false,
         }
     }
 
-    /// Connections to a pooler in transaction mode.
-    pub(super) fn pooled(
-        connections: PgPool,
-        reachability: Reachability,
-        begin: String,
-        listening: Option<Hosts>,
-    ) -> Self {
+    /// Returns the pool for a single statement that writes. Convert its error with [`StoreError::of_commit`].
+    ///
+    /// Behind a pooler, the statement is sent only when the pooler has a server for it, which costs a round trip. During an outage it
+    /// would otherwise stay in the pooler's queue, and could run long after its caller has given up.
+    pub fn for_writes(&self) -> Self {
         Self {
-            connections,
-            own: None,
-            reachability,
-            begin: Some(begin.into()),
-            listening: listening.map(Arc::new),
+            is_for_writes: true,
+            ..self.clone()
         }
     }
 
     /// Number of open connections. Reserved ones count only for their own work.
     pub fn size(&self) -> u32 {
-        self.own.as_ref().unwrap_or(&self.connections).size()
+        self.own().status().size as u32
     }
 
     /// Number of those that are free.
     pub fn num_idle(&self) -> usize {
-        self.own.as_ref().unwrap_or(&self.connections).num_idle()
+        self.own().status().available
     }
 
-    /// Whether the shared pool has a free connection, or room for another one.
-    pub(super) fn has_spare(&self) -> bool {
-        has_spare(&self.connections)
-    }
-
-    pub(crate) fn is_pooled(&self) -> bool {
-        self.begin.is_some()
-    }
-
-    /// Gets a connection for single statements.
-    pub(super) async fn acquire(&self) -> Result<Connection, Error> {
-        Ok(Connection::new(match &self.begin {
-            None => Inner::Direct(self.connect().await?),
-            Some(_) => Inner::Pooled(self.begin().await?),
-        }))
-    }
-
-    /// Takes a connection out of the pool for good, so that its session state cannot reach other work.
-    pub(crate) async fn detach(&self) -> Result<PgConnection, Error> {
-        Ok(self.connect().await?.detach())
-    }
-
-    pub(super) async fn begin(&self) -> Result<Transaction<'static, Pg>, Error> {
-        match &self.begin {
-            // An open connection can work while the server rejects new ones.
-            None => Transaction::begin(self.connect().await?, None).await,
-            // A pooler accepts connections without its server, and the first statement then waits.
-            Some(begin) => {
-                let begin = async {
-                    let begin = AssertSqlSafe(Arc::clone(begin)).into_sql_str();
-                    Transaction::begin(self.free_connection().await?, Some(begin)).await
-                };
-                self.wait(begin).await
-            }
+    fn own(&self) -> &Connections {
+        match self.reserved {
+            Some(work) => &self.shared.reserves[work as usize],
+            None => &self.shared.connections,
         }
     }
 
-    async fn connect(&self) -> Result<PoolConnection<Pg>, Error> {
-        self.wait(self.free_connection()).await
+    pub(crate) fn is_pooled(&self) -> bool {
+        self.shared.is_pooled
     }
 
-    async fn wait<T>(&self, connect: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    pub(super) fn clock(&self) -> &Clock {
+        self.own().manager().clock()
+    }
+
+    /// The server's state at the last check. Connections that are in use are checked every second.
+    pub(crate) fn server_state(&self) -> ServerState {
+        self.own().manager().server_state()
+    }
+
+    /// The longest wait for a response. It exceeds the server's timeouts, so it applies only if the server is silent.
+    pub(super) fn response_timeout(&self) -> Duration {
+        self.shared.statement_timeout + self.shared.acquire_timeout + NETWORK
+    }
+
+    pub(super) fn begin_request(&self) -> Arc<Request> {
+        Arc::clone(&self.shared.begin)
+    }
+
+    pub(super) async fn acquire(&self) -> Result<Connection, PgError> {
+        let wire = self.wait(self.free_connection(), !self.is_pooled()).await;
+        Ok(Connection {
+            wire: wire.map_err(PgError::unsent)?,
+            pool: self.clone(),
+            timeout: self.response_timeout(),
+        })
+    }
+
+    /// Takes a connection without a timeout. It is closed afterward, so that its session state cannot reach other work.
+    pub(crate) async fn disposable(&self) -> Result<Connection, PgError> {
+        let mut connection = self.acquire().await?;
+        connection.wire.retire();
+        connection.timeout = Duration::MAX;
+        Ok(connection)
+    }
+
+    /// Waits for a connection, unless the server is unreachable. `reaches_server` is false for a connection to a pooler.
+    pub(super) async fn wait<T>(
+        &self,
+        connect: BoxFuture<'_, Result<T, PgError>>,
+        reaches_server: bool,
+    ) -> Result<T, PgError> {
         let _wait = calls::begin(CallKind::Pool, "postgres");
-        match self.own {
+        let reachability = &self.shared.reachability;
+        match self.reserved {
             // The breaker also opens if other work exhausts the shared pool.
-            Some(_) => self.reachability.without_breaker(Box::pin(connect)).await,
-            None => self.reachability.or_unreachable(connect).await,
+            Some(_) => reachability.without_breaker(connect).await,
+            None => reachability.or_unreachable(connect, reaches_server).await,
         }
     }
 
     /// Takes the own connection, or a shared one while that is busy.
-    fn free_connection(&self) -> BoxFuture<'_, Result<PoolConnection<Pg>, Error>> {
-        let (first, second) = match &self.own {
-            None => return self.connections.acquire().boxed(),
-            Some(own) if has_spare(own) => (own, &self.connections),
-            Some(own) => (&self.connections, own),
+    fn free_connection(&self) -> BoxFuture<'_, Result<Lease, PgError>> {
+        let shared = &self.shared.connections;
+        let (first, second) = match self.reserved {
+            None => return self.take_from(shared),
+            Some(_) if has_spare(self.own()) => (self.own(), shared),
+            Some(_) => (shared, self.own()),
         };
         // Waiting for both at once would abort the attempts of the slower one to connect.
         let prefers_first = has_spare(first);
@@ -133,92 +179,53 @@ impl Pool {
             if prefers_first {
                 tokio::time::sleep(LONG_WAIT).await;
             }
-            second.acquire().await
+            self.take_from(second).await
         };
-        let either = select_ok([first.acquire().boxed(), second.boxed()]);
+        let either = select_ok([self.take_from(first), second.boxed()]);
         either.map(|taken| Ok(taken?.0)).boxed()
     }
 
+    fn take_from<'a>(&'a self, pool: &'a Connections) -> BoxFuture<'a, Result<Lease, PgError>> {
+        Box::pin(async move {
+            match tokio::time::timeout(self.shared.acquire_timeout, pool.get()).await {
+                Ok(Ok(lease)) => Ok(lease),
+                Ok(Err(PoolError::Backend(failure))) => Err(failure),
+                _ => Err(EXHAUSTED.into()),
+            }
+        })
+    }
+
     /// Takes a connection for notifications; `None` if there can be none behind a pooler.
-    pub(crate) async fn listener(&self) -> Result<Option<PgListener>, Error> {
-        let connections = match self.listening.as_deref().cloned() {
-            None if self.is_pooled() => return Ok(None),
-            None => self.connections.clone(),
+    pub(crate) async fn listener(
+        &self,
+    ) -> Result<Option<impl DerefMut<Target = Wire> + use<>>, PgError> {
+        let connections = match self.shared.listening.clone() {
+            _ if !self.is_pooled() => self.shared.connections.clone(),
+            None => return Ok(None),
             Some(mut hosts) => {
-                let selected = hosts.select().await;
-                selected.map_err(|error| Unreachable(error.to_string().into()))?;
-                PgPoolOptions::new().connect_lazy_with(hosts.current())
+                hosts.select().await?;
+                Manager::new(&hosts, false, self.clock()).pool(1)
             }
         };
-        let listener = PgListener::connect_with(&connections);
-        self.reachability.or_unreachable(listener).await.map(Some)
+        let mut wire = self.wait(self.take_from(&connections), true).await?;
+        wire.retire();
+        Ok(Some(wire))
     }
 }
 
-fn has_spare(pool: &PgPool) -> bool {
-    pool.num_idle() > 0 || pool.size() < pool.options().get_max_connections()
+fn has_spare(pool: &Connections) -> bool {
+    let status = pool.status();
+    status.size + status.waiting < status.max_size + status.available
 }
 
-impl<'c> Executor<'c> for &Pool {
-    type Database = Pg;
-
-    fn execute<'e, 'q: 'e, E>(self, query: E) -> BoxFuture<'e, Result<PgQueryResult, Error>>
-    where
-        'c: 'e,
-        E: 'q + Execute<'q, Pg>,
-    {
-        let pool = self.clone();
-        Box::pin(async move {
-            let mut connection = pool.acquire().await?;
-            let result = connection.execute(query).await?;
-            connection.finish().await?;
-            Ok(result)
-        })
+impl Executor for &Pool {
+    fn send(&mut self, flight: Flight) -> BoxFuture<'_, Result<Responses, PgError>> {
+        Box::pin(async move { self.acquire().await?.send(flight).await })
     }
+}
 
-    /// Reads the whole result before the first row is returned. [`Postgres::acquire`](super::Postgres::acquire) gets a connection that
-    /// returns each row as it arrives.
-    fn fetch_many<'e, 'q: 'e, E>(
-        self,
-        query: E,
-    ) -> BoxStream<'e, Result<Either<PgQueryResult, PgRow>, Error>>
-    where
-        'c: 'e,
-        E: 'q + Execute<'q, Pg>,
-    {
-        let pool = self.clone();
-        let run = async move {
-            let mut connection = pool.acquire().await?;
-            let results: Vec<_> = connection.fetch_many(query).try_collect().await?;
-            connection.finish().await?;
-            Ok::<_, Error>(stream::iter(results.into_iter().map(Ok)))
-        };
-        stream::once(run).try_flatten().boxed()
-    }
-
-    fn fetch_optional<'e, 'q: 'e, E>(self, query: E) -> BoxFuture<'e, Result<Option<PgRow>, Error>>
-    where
-        'c: 'e,
-        E: 'q + Execute<'q, Pg>,
-    {
-        let pool = self.clone();
-        Box::pin(async move {
-            let mut connection = pool.acquire().await?;
-            let row = connection.fetch_optional(query).await?;
-            connection.finish().await?;
-            Ok(row)
-        })
-    }
-
-    fn prepare_with<'e>(
-        self,
-        sql: SqlStr,
-        parameters: &'e [PgTypeInfo],
-    ) -> BoxFuture<'e, Result<PgStatement, Error>>
-    where
-        'c: 'e,
-    {
-        let pool = self.clone();
-        Box::pin(async move { pool.acquire().await?.prepare_with(sql, parameters).await })
+impl Executor for Pool {
+    fn send(&mut self, flight: Flight) -> BoxFuture<'_, Result<Responses, PgError>> {
+        Box::pin(async move { self.acquire().await?.send(flight).await })
     }
 }

@@ -5,31 +5,33 @@
 
 use std::time::Duration;
 
-use sqlx::postgres::PgConnectOptions;
-use sqlx::{Connection as _, Error, PgConnection};
+use super::options::Options;
+use super::request::{Kind, Request};
+use super::wire::Wire;
+use super::{Executor as _, Flight, PgError, Responses, query_scalar};
 
 /// A PgBouncer that tracks prepared statements gives them names of its own. This statement looks for itself.
 const IS_RENAMED: &str = "SELECT coalesce(bool_and(name LIKE 'PGBOUNCER%'), false) FROM pg_prepared_statements WHERE statement = $1";
 
 /// Asks a pooler whether it tracks prepared statements. Without a response it is assumed not to, which is safe.
-pub(super) async fn probe(options: PgConnectOptions, timeout: Duration) -> bool {
+pub(super) async fn probe(options: Options, timeout: Duration) -> bool {
     let probe = async {
-        let mut connection =
-            PgConnection::connect_with(&options.statement_cache_capacity(1)).await?;
-        let tracks = tracks_statements(&mut connection).await?;
-        connection.close().await.map(|()| tracks)
+        let mut wire = Wire::connect(&options).await.ok()?;
+        tracks_statements(&mut wire).await.ok()
     };
-    let tracks = matches!(tokio::time::timeout(timeout, probe).await, Ok(Ok(true)));
+    let tracks = matches!(tokio::time::timeout(timeout, probe).await, Ok(Some(true)));
     tracing::info!(prepared_statements = tracks, "connecting through a pooler");
     tracks
 }
 
-pub(super) async fn tracks_statements(connection: &mut PgConnection) -> Result<bool, Error> {
-    let mut tx = connection.begin().await?;
-    let is_renamed = sqlx::query_scalar(IS_RENAMED).bind(IS_RENAMED);
-    let is_renamed = is_renamed.fetch_one(&mut *tx).await?;
-    // Another pooler would leave the statement on its server connection.
-    tx.clear_cached_statements().await?;
-    tx.rollback().await?;
+pub(super) async fn tracks_statements(wire: &mut Wire) -> Result<bool, PgError> {
+    let begin = Request::new(Kind::Begin, "BEGIN");
+    wire.send(Flight(vec![begin.into()])).await?;
+    let mut flight = Flight::new();
+    let is_renamed = flight.add(query_scalar(IS_RENAMED).bind(IS_RENAMED));
+    let response = wire.run_named(flight.0.remove(0)).await?;
+    // This closes the statement within the transaction. Another pooler would leave it on its server connection.
+    let is_renamed = Responses(vec![response]).one(is_renamed)?;
+    wire.reset().await?;
     Ok(is_renamed)
 }

@@ -3,14 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use sqlx::postgres::PgConnectOptions;
 use stanchion_kernel::breaker::Breaker;
 use stanchion_kernel::observe::Dependency;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 
+use super::PgError;
 use super::hosts::{Hosts, Selected};
-use crate::error::Unreachable;
+use super::options::Options;
+use super::pool::EXHAUSTED;
 use crate::{StoreError, observe};
 
 /// Interval of the checks.
@@ -26,13 +27,12 @@ static DATABASE: Dependency = Dependency::new("database");
 type Reason = Option<Arc<str>>;
 
 /// Tells callers that wait for a connection when the server is unreachable.
-#[derive(Clone, Debug)]
 pub(super) struct Reachability {
     reason: watch::Receiver<Reason>,
     wanted: Arc<Notify>,
-    breaker: Arc<Breaker>,
-    /// Ends with the last clone.
-    _task: Arc<JoinSet<()>>,
+    breaker: Breaker,
+    /// Ends with this value.
+    _task: JoinSet<()>,
 }
 
 impl Reachability {
@@ -40,7 +40,7 @@ impl Reachability {
     pub(super) fn watch(
         hosts: Hosts,
         breaker: Breaker,
-        moved: impl Fn(PgConnectOptions) + Send + 'static,
+        moved: impl Fn(Options) + Send + 'static,
     ) -> Self {
         let (sender, reason) = watch::channel(None);
         let wanted = Arc::new(Notify::new());
@@ -49,8 +49,8 @@ impl Reachability {
         Self {
             reason,
             wanted,
-            breaker: Arc::new(breaker),
-            _task: Arc::new(task),
+            breaker,
+            _task: task,
         }
     }
 
@@ -58,25 +58,25 @@ impl Reachability {
     ///
     /// The breaker judges this wait and not the statements, so that it never interrupts a transaction. Statements that hang keep their
     /// connections, and the waits of later callers then open the breaker.
-    pub(super) fn or_unreachable<T>(
+    /// A success counts only if it `reaches_server`.
+    pub(super) async fn or_unreachable<T>(
         &self,
-        connect: impl Future<Output = Result<T, sqlx::Error>>,
-    ) -> impl Future<Output = Result<T, sqlx::Error>> {
-        // Boxed, because it has 20 kB of state, and each caller would contain a copy.
-        let connect = Box::pin(connect);
-        async move {
-            let permit = self.breaker.acquire().map_err(|_| self.rejection())?;
-            let connected = self.without_breaker(connect).await;
+        connect: impl Future<Output = Result<T, PgError>>,
+        reaches_server: bool,
+    ) -> Result<T, PgError> {
+        let permit = self.breaker.acquire().map_err(|_| self.rejection())?;
+        let connected = self.without_breaker(connect).await;
+        if reaches_server || connected.is_err() {
             permit.finish(connected.is_ok());
-            connected
         }
+        connected
     }
 
     /// Waits for a connection while the server is reachable.
     pub(super) async fn without_breaker<T>(
         &self,
-        connect: impl Future<Output = Result<T, sqlx::Error>>,
-    ) -> Result<T, sqlx::Error> {
+        connect: impl Future<Output = Result<T, PgError>>,
+    ) -> Result<T, PgError> {
         tokio::select! {
             // A free connection is used even if new connections fail.
             biased;
@@ -86,14 +86,14 @@ impl Reachability {
     }
 
     /// Returns the error that a caller would get after its wait.
-    fn rejection(&self) -> sqlx::Error {
+    fn rejection(&self) -> StoreError {
         let reason = self.reason.borrow().clone();
-        reason.map_or(sqlx::Error::PoolTimedOut, |reason| {
-            Unreachable(reason).into()
+        reason.map_or(EXHAUSTED, |reason| {
+            StoreError::Unavailable(reason.to_string())
         })
     }
 
-    async fn unreachable(&self) -> Unreachable {
+    async fn unreachable(&self) -> StoreError {
         let mut reason = self.reason.clone();
         // The pool checks a connection that was free for some time before it returns it.
         tokio::time::sleep(PROBE_DELAY).await;
@@ -102,7 +102,7 @@ impl Reachability {
         }
         let found = reason.wait_for(Option::is_some).await;
         match found.ok().and_then(|reason| reason.clone()) {
-            Some(reason) => Unreachable(reason),
+            Some(reason) => StoreError::Unavailable(reason.to_string()),
             // The runtime is shutting down.
             None => std::future::pending().await,
         }
@@ -111,7 +111,7 @@ impl Reachability {
 
 async fn check(
     mut hosts: Hosts,
-    moved: impl Fn(PgConnectOptions),
+    moved: impl Fn(Options),
     reason: watch::Sender<Reason>,
     wanted: Arc<Notify>,
 ) {

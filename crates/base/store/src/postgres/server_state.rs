@@ -1,5 +1,6 @@
-use sqlx::postgres::{PgConnection, PgRow};
-use sqlx::{Executor as _, Row as _};
+use super::wire::Wire;
+use super::{PgError, PgRow, query};
+use crate::StoreError;
 
 /// What the check of a connection learns about its server.
 #[derive(Clone, Copy, Debug, Default)]
@@ -12,13 +13,13 @@ pub(crate) struct ServerState {
 }
 
 impl ServerState {
-    pub(super) async fn read(connection: &mut PgConnection) -> Result<Self, sqlx::Error> {
-        // A statement without arguments is a single message, so that it needs no transaction behind a pooler.
-        let row = connection.fetch_one(include_str!("server_state.sql"));
-        Self::from_row(&row.await?)
+    pub(super) async fn read(wire: &mut Wire) -> Result<Self, PgError> {
+        // A single unprepared statement needs no transaction behind a pooler.
+        let read = query(include_str!("server_state.sql")).unprepared();
+        Ok(Self::from_row(&read.fetch_one(wire).await?)?)
     }
 
-    pub(crate) fn from_row(row: &PgRow) -> Result<Self, sqlx::Error> {
+    pub(crate) fn from_row(row: &PgRow) -> Result<Self, StoreError> {
         Ok(Self {
             is_read_only: row.try_get("is_read_only")?,
             has_synchronous_standby: row.try_get("has_synchronous_standby")?,

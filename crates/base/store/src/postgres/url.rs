@@ -1,27 +1,27 @@
-//! Database URLs with the meaning of libpq. `sqlx` alone accepts one host, and ignores unknown parameters.
+//! Database URLs with the meaning of libpq. The driver alone knows neither the `PG*` variables nor certificates.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::Path;
 
-use sqlx::postgres::{PgConnectOptions, PgSslMode};
+use percent_encoding::percent_decode_str;
 use stanchion_kernel::settings::check_password;
+use tokio_postgres::Config;
+use tokio_postgres::config::{ChannelBinding, SslMode};
 
 use super::hosts::Hosts;
+use super::options::Options;
+use super::password_file;
+use super::tls::Certificates;
 use crate::StoreError;
 
 const SUPPORTED: &str = "application_name, dbname, host, hostaddr, options, password, port, \
     sslcert, sslkey, sslmode, sslrootcert, target_session_attrs, user";
 
-/// Variables with which libpq demands a protection that `sqlx` lacks.
+/// Variables with which libpq demands a protection that we lack.
 const UNSUPPORTED_VARIABLES: &str = "PGCHANNELBINDING PGGSSENCMODE PGREQUIREAUTH PGREQUIREPEER PGREQUIRESSL PGSSLCRL PGSSLCRLDIR PGSSLMINPROTOCOLVERSION";
 
-/// Files with the certificate authorities of the operating system: Debian and Alpine, Red Hat, SUSE, macOS.
-const SYSTEM_ROOTS: [&str; 4] = [
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-];
+/// Directories in which a local server has its socket: Debian, macOS, and PostgreSQL's default.
+const SOCKET_DIRECTORIES: [&str; 3] = ["/var/run/postgresql", "/private/tmp", "/tmp"];
 
 /// Names with their values, which are still percent-encoded.
 type Parameters = BTreeMap<String, String>;
@@ -85,9 +85,6 @@ fn parameters(url: &str) -> Result<Parameters, StoreError> {
     let ports = ports.join(",");
     let mut pairs = vec![("host", &*hosts), ("port", &ports), ("dbname", dbname)];
     pairs.extend([("user", user), ("password", password)]);
-    // `sqlx` would ignore an invalid mode in the environment.
-    let mode = std::env::var("PGSSLMODE").ok();
-    pairs.extend(mode.as_deref().map(|mode| ("sslmode", mode)));
     for pair in query.split_terminator('&') {
         let (name, value) = pair
             .split_once('=')
@@ -106,50 +103,116 @@ fn parameters(url: &str) -> Result<Parameters, StoreError> {
     Ok(pairs.into_iter().map(owned).collect())
 }
 
-/// Returns the options for one host, unless `sqlx` would protect the connection less than libpq.
-fn options(parameters: &Parameters) -> Result<PgConnectOptions, StoreError> {
-    let mut url = "postgres:///?".to_owned();
-    for (name, value) in parameters {
-        // An empty value selects the default, but an empty mode is an error.
-        if !value.is_empty() || name == "sslmode" {
-            let value = value
-                .replace('+', "%2B")
-                .replace('#', "%23")
-                .replace('&', "%26");
-            url.extend([name, "=", &value, "&"]);
-        }
+/// Returns the options for one host. A parameter that is missing or empty comes from the environment.
+fn options(parameters: &Parameters) -> Result<Options, StoreError> {
+    let in_url = |name: &str| {
+        let value = percent_decode_str(parameters.get(name)?).decode_utf8_lossy();
+        Some(value.into_owned())
+    };
+    let is_set = |value: &String| !value.is_empty();
+    let in_environment = |variable: &str| std::env::var(variable).ok();
+    let get = |name, variable| {
+        in_url(name)
+            .filter(is_set)
+            .or_else(|| in_environment(variable).filter(is_set))
+    };
+
+    let port = match in_url("port").filter(is_set) {
+        Some(port) => port
+            .parse()
+            .map_err(|_| invalid("`port` must be a number up to 65535"))?,
+        None => in_environment("PGPORT")
+            .and_then(|port| port.parse().ok())
+            .unwrap_or(5432),
+    };
+    let address = get("hostaddr", "PGHOSTADDR");
+    let host = get("host", "PGHOST").unwrap_or_else(|| default_host(port, address.is_some()));
+    let host = host.trim_matches(['[', ']']);
+    let is_socket = host.starts_with('/');
+    let user = get("user", "PGUSER").or_else(|| whoami::username().ok());
+    let user = user.ok_or_else(|| invalid("the user is missing"))?;
+    let database = get("dbname", "PGDATABASE").unwrap_or_else(|| user.clone());
+    let password = get("password", "PGPASSWORD").or_else(|| {
+        let find = |host| password_file::find([host, &port.to_string(), &database, &user]);
+        find(host).or_else(|| is_socket.then(|| find("localhost"))?)
+    });
+
+    let mut config = Config::new();
+    config
+        .host(host)
+        .port(port)
+        .user(user)
+        .dbname(database)
+        .password(password.unwrap_or_default())
+        .application_name(
+            get("application_name", "PGAPPNAME")
+                .as_deref()
+                .unwrap_or("stanchion"),
+        )
+        // A proxy that ends TLS has another certificate than the server.
+        .channel_binding(ChannelBinding::Disable);
+    if let Some(address) = address.filter(|_| !is_socket) {
+        config.hostaddr(
+            address
+                .parse()
+                .map_err(|_| invalid("`hostaddr` must be an IP address"))?,
+        );
     }
-    let options: PgConnectOptions = url.parse().map_err(|error| invalid(&format!("{error}")))?;
-    let root = parameters.get("sslrootcert").cloned();
-    let root = root.or_else(|| std::env::var("PGSSLROOTCERT").ok());
-    let has_root = root.is_some();
-    let is_system = root.as_deref() == Some("system");
-    let has_mode = parameters.contains_key("sslmode");
-    match options.get_ssl_mode() {
-        mode if is_system && (!has_mode || matches!(mode, PgSslMode::VerifyFull)) => {
-            Ok(with_system_roots(options))
-        }
-        // `sqlx` never encrypts with `allow`. It always trusts the public authorities, so that `verify-ca` accepts any website.
-        PgSslMode::Allow | PgSslMode::VerifyCa => Err(invalid(
-            "`sslmode` must be disable, prefer, require or verify-full",
-        )),
-        PgSslMode::Disable if !is_system => Ok(options),
-        PgSslMode::Disable | PgSslMode::Prefer | PgSslMode::Require if has_root => Err(invalid(
-            "`sslrootcert` and PGSSLROOTCERT need `sslmode=verify-full`",
-        )),
-        _ => Ok(options),
+    let settings = [in_environment("PGOPTIONS"), in_url("options")];
+    let settings: Vec<_> = settings.into_iter().flatten().filter(is_set).collect();
+    if !settings.is_empty() {
+        config.options(settings.join(" "));
     }
+
+    // An empty mode or root is probably an unset variable in a template, so it must not turn verification off.
+    let mode = in_url("sslmode").or_else(|| in_environment("PGSSLMODE"));
+    let named_root = in_url("sslrootcert").or_else(|| in_environment("PGSSLROOTCERT"));
+    let (mode, is_verified) = protection(mode.as_deref(), named_root.as_deref())?;
+    config.ssl_mode(mode);
+    let certificates = match mode {
+        SslMode::Disable => Certificates::default(),
+        _ => Certificates {
+            root: get("sslrootcert", "PGSSLROOTCERT"),
+            client: get("sslcert", "PGSSLCERT"),
+            key: get("sslkey", "PGSSLKEY"),
+        },
+    };
+    Ok(Options {
+        name: if is_socket {
+            host.to_owned()
+        } else {
+            format!("{host}:{port}")
+        },
+        config,
+        tls: certificates.connector(is_verified)?,
+        is_verified,
+        keeps_statements: false,
+    })
 }
 
-/// Verifies the server with the authorities of the operating system, in addition to the public ones that `sqlx` contains.
-fn with_system_roots(options: PgConnectOptions) -> PgConnectOptions {
-    let options = options.ssl_mode(PgSslMode::VerifyFull);
-    let mut installed = SYSTEM_ROOTS.iter().map(PathBuf::from);
-    let given = std::env::var_os("SSL_CERT_FILE").filter(|file| !file.is_empty());
-    let given = given.map(PathBuf::from);
-    match given.or_else(|| installed.find(|file| file.is_file())) {
-        Some(file) => options.ssl_root_cert(file),
-        None => options.ssl_root_cert_from_pem(Vec::new()),
+fn default_host(port: u16, has_address: bool) -> String {
+    let socket = format!(".s.PGSQL.{port}");
+    SOCKET_DIRECTORIES
+        .into_iter()
+        .find(|directory| !has_address && Path::new(directory).join(&socket).exists())
+        .unwrap_or("localhost")
+        .to_owned()
+}
+
+/// Returns the driver's mode and whether the server is verified, unless libpq would protect the connection better.
+fn protection(mode: Option<&str>, root: Option<&str>) -> Result<(SslMode, bool), StoreError> {
+    match (mode.map(str::to_lowercase).as_deref(), root) {
+        (Some("verify-full"), _) | (None, Some("system")) => Ok((SslMode::Require, true)),
+        (Some("disable"), _) if root != Some("system") => Ok((SslMode::Disable, false)),
+        (None | Some("prefer"), None) => Ok((SslMode::Prefer, false)),
+        (Some("require"), None) => Ok((SslMode::Require, false)),
+        (None | Some("disable" | "prefer" | "require"), _) => Err(invalid(
+            "`sslrootcert` and PGSSLROOTCERT need `sslmode=verify-full`",
+        )),
+        // The public authorities are always trusted, so `verify-ca` would accept any website.
+        _ => Err(invalid(
+            "`sslmode` must be disable, prefer, require or verify-full",
+        )),
     }
 }
 
@@ -163,10 +226,10 @@ mod tests {
     fn lists_and_special_characters_are_read_as_in_libpq() {
         stanchion_testkit::in_clean_environment(|| {
             let hosts = super::parse("postgres://a+b&c%40@[::1],h:7,%2Frun/d#?port=1,2,3").unwrap();
-            let names: Vec<_> = hosts.all.iter().map(super::super::hosts::name).collect();
+            let names: Vec<_> = hosts.all.iter().map(|host| &host.name).collect();
             assert_eq!(names, ["::1:1", "h:2", "/run"]);
-            assert_eq!(hosts.current().get_username(), "a+b&c@");
-            assert_eq!(hosts.current().get_database(), Some("d#"));
+            assert_eq!(hosts.current().config.get_user(), Some("a+b&c@"));
+            assert_eq!(hosts.current().config.get_dbname(), Some("d#"));
         });
     }
 }

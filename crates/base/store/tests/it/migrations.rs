@@ -2,6 +2,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use rusqlite::Connection;
+use stanchion_store::postgres::query;
 use stanchion_store::{Incompatible, MIGRATIONS, Migration, Migrations, Store, StoreError};
 use stanchion_testkit::{assert_contains, assert_matches};
 
@@ -145,12 +146,8 @@ async fn each_refusal_names_a_release_and_the_next_step(store: Store, guard: Gua
         if let Guard::File(file) = &guard {
             file.execute(&change.replace("{table}", "stanchion_shop_migrations"));
         } else {
-            let change =
-                sqlx::AssertSqlSafe(change.replace("{table}", "stanchion_shop.migrations"));
-            sqlx::query(change)
-                .execute(backend(&store).pool())
-                .await
-                .unwrap();
+            let change = change.replace("{table}", "stanchion_shop.migrations");
+            query(change).execute(backend(&store).pool()).await.unwrap();
         }
         let error = store.check_schema(&[NEW]).await.unwrap_err();
         assert_contains(&error.to_string(), expected);

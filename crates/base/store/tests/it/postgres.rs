@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use stanchion_store::postgres::query;
 use stanchion_store::{Store, StoreConfig, StoreError, Tx, TxKind};
 use stanchion_testkit::{Database, Postgres, PostgresOptions, Proxy, assert_matches, eventually};
 
@@ -48,7 +49,7 @@ async fn waiting_calls_fail_with_the_reason_as_soon_as_the_server_is_unreachable
     let postgres = backend(&store);
     let limit = Duration::from_secs(30);
     let write = || async {
-        let write = sqlx::query("SELECT 1").execute(postgres.pool()).await;
+        let write = query("SELECT 1").execute(postgres.pool()).await;
         StoreError::of_commit(write.unwrap_err()).to_string() == refused
     };
     eventually("a write fails without a connection", limit, write).await;
@@ -187,7 +188,7 @@ async fn insert(tx: &mut Tx) -> Result<(), StoreError> {
     let TxKind::Postgres(connection) = tx.kind() else {
         panic!("PostgreSQL")
     };
-    let insert = sqlx::query("INSERT INTO slow VALUES (1)").execute(&mut **connection);
+    let insert = query("INSERT INTO slow VALUES (1)").execute(connection);
     Ok(insert.await.map(|_| ())?)
 }
 
@@ -269,11 +270,11 @@ async fn a_file_size_limit_is_reported_as_a_full_disk() {
     server.psql(grow).await;
     // One file is larger than the limit already.
     server.bound_files(1 << 20).await;
-    let refused = sqlx::query(grow).execute(postgres.pool()).await;
+    let refused = query(grow).execute(postgres.pool()).await;
     let refused = StoreError::from(refused.unwrap_err());
     assert_matches!(refused, StoreError::Full(_));
     server.unbound_files().await;
-    sqlx::query(grow).execute(postgres.pool()).await.unwrap();
+    query(grow).execute(postgres.pool()).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -332,7 +333,7 @@ async fn a_cancelled_begin_leaves_no_open_transaction() {
     let store = open(config).await;
     let postgres = backend(&store);
     let write = || async {
-        let write = sqlx::query("INSERT INTO written VALUES (1)");
+        let write = query("INSERT INTO written VALUES (1)");
         write.execute(postgres.pool()).await.unwrap();
     };
     write().await;

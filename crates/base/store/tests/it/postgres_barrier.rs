@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use stanchion_store::StoreError;
 use stanchion_store::feed::Start;
+use stanchion_store::postgres::script;
 use stanchion_testkit::{PostgresPair, assert_contains, assert_matches, eventually};
 
 use crate::databases::{backend, migrated};
@@ -63,7 +64,7 @@ async fn a_canceled_barrier_fails() {
     store.barrier().wait().await.unwrap();
     // The warning of another statement must neither fail a barrier nor hide later warnings.
     let warn = "DO $$ BEGIN SET LOCAL client_min_messages = warning; RAISE WARNING 'other'; END $$";
-    let warn = sqlx::raw_sql(warn).execute(backend(&store).pool());
+    let warn = script(warn).execute(backend(&store).pool());
     warn.await.unwrap();
     store.barrier().wait().await.unwrap();
 

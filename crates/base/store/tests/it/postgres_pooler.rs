@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stanchion_store::feed::Start;
+use stanchion_store::postgres::query_scalar;
 use stanchion_store::{Store, StoreConfig, StoreError};
 use stanchion_testkit::{Database, PgBouncer, Postgres, PostgresOptions, eventually};
 
@@ -34,7 +35,7 @@ async fn single_statements_behind_a_pooler_have_timeouts_and_are_committed() {
     let timeout = |n: i64| async move {
         // Parameters make the driver prepare the statement.
         let timeout = "SELECT current_setting('statement_timeout') || $1::bigint";
-        let timeout = sqlx::query_scalar(timeout).bind(n);
+        let timeout = query_scalar(timeout).bind(n);
         let timeout: String = timeout.fetch_one(postgres.pool()).await.unwrap();
         timeout
     };
@@ -54,7 +55,7 @@ async fn statements_stay_prepared_only_if_the_pooler_tracks_them() {
     let count = "SELECT coalesce(max(generic_plans + custom_plans), 0) FROM pg_prepared_statements WHERE statement = $1";
     let mut calls: i64 = 0;
     for _ in 0..20 {
-        let count = sqlx::query_scalar(count).bind(count);
+        let count = query_scalar(count).bind(count);
         calls = calls.max(count.fetch_one(backend(&store).pool()).await.unwrap());
     }
     if PgBouncer::tracks_statements().await {

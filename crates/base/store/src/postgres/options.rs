@@ -1,0 +1,76 @@
+//! The settings of a connection and of its session.
+
+use tokio_postgres::Config;
+use tokio_postgres_rustls::MakeRustlsConnect;
+
+use crate::{StoreConfig, StoreError};
+
+/// Everything that is needed to connect to one host.
+#[derive(Clone)]
+pub(super) struct Options {
+    /// The host with its port, or the directory of the socket.
+    pub(super) name: String,
+    pub(super) config: Config,
+    pub(super) tls: MakeRustlsConnect,
+    /// Whether `tls` checks the server's certificate.
+    pub(super) is_verified: bool,
+    /// Whether statements stay prepared.
+    pub(super) keeps_statements: bool,
+}
+
+impl Options {
+    /// Adds our settings to those of the operator.
+    pub(super) fn apply(&mut self, config: &StoreConfig) -> Result<(), StoreError> {
+        let mut options = self.config.get_options().unwrap_or_default().to_owned();
+        // PostgreSQL accepts `-c name=`, `-cname=` and `--name=`, with `-` for `_`.
+        let given = options.to_lowercase().replace('-', "_");
+        for (name, value) in settings(config) {
+            if [" ", "_c", "__"]
+                .iter()
+                .any(|start| given.contains(&format!("{start}{name}=")))
+            {
+                let reason =
+                    format!("Stanchion sets `{name}`: remove it from `options` or PGOPTIONS");
+                return Err(StoreError::Config(reason));
+            }
+            options.extend([" -c ", name, "=", &value]);
+        }
+        // A pooler rejects unknown settings, and the next transaction can have another server connection.
+        if !config.pooler {
+            self.config.options(options.trim_start());
+            self.keeps_statements = true;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the statements that begin a transaction. Behind a pooler, each transaction needs the settings again.
+pub(super) fn begin(config: &StoreConfig) -> String {
+    let mut sql = "BEGIN".to_owned();
+    if config.pooler {
+        for (name, value) in settings(config) {
+            sql.extend(["; SET LOCAL ", name, " = '", &value, "'"]);
+        }
+    }
+    sql
+}
+
+fn settings(config: &StoreConfig) -> [(&'static str, String); 7] {
+    let [statement, lock, idle] = [
+        config.statement_timeout,
+        config.lock_timeout.min(config.acquire_timeout),
+        config.idle_transaction_timeout,
+    ]
+    .map(|limit| limit.as_millis().to_string());
+    [
+        ("statement_timeout", statement),
+        ("lock_timeout", lock),
+        ("idle_in_transaction_session_timeout", idle),
+        ("timezone", "UTC".to_owned()),
+        // Statements take milliseconds, so that parallel workers and JIT compilation would cost more than they save.
+        ("max_parallel_workers_per_gather", "0".to_owned()),
+        ("jit", "off".to_owned()),
+        // Every statement has an index. A prepared one keeps its plan, which must not depend on the table being small at that time.
+        ("enable_seqscan", "off".to_owned()),
+    ]
+}

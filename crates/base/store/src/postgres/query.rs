@@ -1,0 +1,122 @@
+//! Single statements.
+
+use std::borrow::Cow;
+
+use super::request::{Kind, Request};
+use super::{Decode, Executor, Flight, FromRow, Parameter, PgError, PgRow, Responses, Slot};
+use crate::StoreError;
+
+/// A statement with its values, whose rows are read as `T`. Run it alone, or [add](Flight::add) it to a flight.
+///
+/// Its columns must have built-in types or domains of them. Cast an array of a domain, as in `array_agg(sku)::text[]`, because the driver
+/// would look that type up in the middle of a flight.
+#[derive(Debug)]
+#[must_use]
+pub struct PgQuery<T = PgRow> {
+    pub(super) request: Box<Request>,
+    pub(super) convert: fn(PgRow) -> Result<T, StoreError>,
+}
+
+/// Starts a statement. Values from outside belong into [parameters](PgQuery::bind), never into `sql`.
+pub fn query(sql: impl Into<Cow<'static, str>>) -> PgQuery {
+    PgQuery {
+        request: Box::new(Request::new(Kind::Prepared, sql)),
+        convert: Ok,
+    }
+}
+
+/// Starts a statement that returns the first column of each row.
+pub fn query_scalar<T: for<'a> Decode<'a>>(sql: impl Into<Cow<'static, str>>) -> PgQuery<T> {
+    query(sql).map(|row| row.try_get(0))
+}
+
+/// Starts a statement that returns each row as a tuple.
+pub fn query_as<T: FromRow>(sql: impl Into<Cow<'static, str>>) -> PgQuery<T> {
+    query(sql).map(T::from_row)
+}
+
+/// Takes any number of statements, which have no parameters and return no rows. They must neither begin nor end a transaction.
+pub fn script(sql: impl Into<Cow<'static, str>>) -> PgQuery {
+    let mut script = query(sql);
+    script.request.kind = Kind::Script;
+    script
+}
+
+impl PgQuery {
+    /// Converts each row.
+    pub fn map<T>(self, convert: fn(PgRow) -> Result<T, StoreError>) -> PgQuery<T> {
+        PgQuery {
+            request: self.request,
+            convert,
+        }
+    }
+}
+
+impl<T> PgQuery<T> {
+    /// Adds the next value: first `$1`, then `$2`.
+    pub fn bind<P: Parameter>(mut self, value: P) -> Self {
+        self.request.bind(&value, P::TYPE);
+        self
+    }
+
+    /// Records the statement's duration under `name`, for metrics, traces and incident reports. In a flight, that is the time from the
+    /// previous response to its own, so the first name also gets the network's delay.
+    pub fn named(mut self, name: &'static str) -> Self {
+        self.request.name = Some(name);
+        self
+    }
+
+    /// Parses the statement for each call, because it is rare or its columns vary.
+    pub fn unprepared(mut self) -> Self {
+        self.request.kind = Kind::Unprepared;
+        self
+    }
+
+    /// Makes an `INSERT`, `UPDATE` or `DELETE` fail with `error` unless it changes exactly this many rows.
+    ///
+    /// The server does the check, because the `COMMIT` of the same flight has run by the time that we see a count. The statement must
+    /// have no `RETURNING`, and all its values must be bound before this call.
+    pub fn expect_rows(self, rows: usize, error: fn() -> StoreError) -> Self {
+        let mut query = self.bind(i64::try_from(rows).unwrap_or(i64::MAX));
+        let request = &mut query.request;
+        request.signature.expected_rows = Some(request.signature.types.len());
+        request.wrong_row_count = Some(error);
+        query
+    }
+
+    /// Replaces the statement's errors, for example a duplicate key with a conflict. This also applies if it fails in a later flight.
+    pub fn map_err(mut self, map: fn(StoreError) -> StoreError) -> Self {
+        self.request.map_error = map;
+        self
+    }
+
+    /// Runs the statement, and returns its rows.
+    pub async fn fetch_all(self, executor: impl Executor) -> Result<Vec<T>, PgError> {
+        let (mut responses, slot) = self.run(executor).await?;
+        Ok(responses.all(slot)?)
+    }
+
+    /// Runs the statement, and returns its first row if it has one.
+    pub async fn fetch_optional(self, executor: impl Executor) -> Result<Option<T>, PgError> {
+        let (mut responses, slot) = self.run(executor).await?;
+        Ok(responses.optional(slot)?)
+    }
+
+    /// Runs the statement, and returns its first row. It is an error if there is none.
+    pub async fn fetch_one(self, executor: impl Executor) -> Result<T, PgError> {
+        let (mut responses, slot) = self.run(executor).await?;
+        Ok(responses.one(slot)?)
+    }
+
+    /// Runs the statement, and returns the number of rows that it has changed or selected.
+    pub async fn execute(self, executor: impl Executor) -> Result<u64, PgError> {
+        let (responses, slot) = self.run(executor).await?;
+        Ok(responses.rows_affected(&slot))
+    }
+
+    async fn run(self, mut executor: impl Executor) -> Result<(Responses, Slot<T>), PgError> {
+        let mut flight = Flight::new();
+        let slot = flight.add(self);
+        Ok((executor.send(flight).await?, slot))
+    }
+}
