@@ -1,6 +1,7 @@
 use stanchion_kernel::Uuid;
 use stanchion_kernel::json::JsonError;
 use stanchion_store::StoreError;
+use stanchion_store::postgres::PgError;
 
 use crate::Unreadable;
 use crate::model::FieldError;
@@ -90,8 +91,8 @@ impl From<rusqlite::Error> for CatalogError {
     }
 }
 
-impl From<sqlx::Error> for CatalogError {
-    fn from(error: sqlx::Error) -> Self {
+impl From<PgError> for CatalogError {
+    fn from(error: PgError) -> Self {
         Self::Store(error.into())
     }
 }

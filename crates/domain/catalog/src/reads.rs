@@ -2,10 +2,9 @@
 
 use std::collections::HashMap;
 
-use futures_util::TryStreamExt as _;
 use rusqlite::Connection;
-use sqlx::PgConnection;
 use stanchion_kernel::Uuid;
+use stanchion_store::postgres::{Executor, query};
 use stanchion_store::query::Row;
 use stanchion_store::{Backend, Store, StoreError, Transaction as _, Tx};
 
@@ -177,12 +176,9 @@ pub(crate) async fn read(
             sqlite.read(name, read).await
         }
         Backend::Postgres(postgres) => {
-            // A statement on the pool would read all rows before it returns the first one.
             let read = async {
                 let mut connection = postgres.acquire().await?;
-                let found = in_chunks(&mut connection, ids, max_bytes).await?;
-                connection.finish().await?;
-                Ok::<_, StoreError>(found)
+                in_chunks(&mut connection, ids, max_bytes).await
             };
             postgres.timed(name, read).await
         }
@@ -191,7 +187,7 @@ pub(crate) async fn read(
 
 /// PostgreSQL sends all rows of a statement even if the client stops reading. So each chunk has only as many products as are likely to fit.
 async fn in_chunks(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     ids: &[Uuid],
     max_bytes: usize,
 ) -> Result<Vec<Option<Product>>, StoreError> {
@@ -220,16 +216,16 @@ async fn in_chunks(
 }
 
 async fn on_postgres(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     ids: &[Uuid],
     max_bytes: usize,
 ) -> Result<Vec<Option<Product>>, StoreError> {
-    let query = sqlx::query(PRODUCTS_POSTGRES.postgres()).bind(ids);
-    let mut rows = query.fetch(connection);
+    let query = query(PRODUCTS_POSTGRES.postgres()).bind(ids);
+    let rows = query.fetch_all(connection).await?;
     let mut found: Vec<Option<Product>> = Vec::new();
     let mut count = ids.len();
     let mut bytes = 0;
-    while let Some(row) = rows.try_next().await? {
+    for row in rows {
         let row = Row::Postgres(&row);
         if row.get::<i64>("nth")? == 1 {
             if let Some(Some(previous)) = found.last() {

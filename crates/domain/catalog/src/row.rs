@@ -9,7 +9,6 @@ use std::collections::HashSet;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use sqlx::Row as _;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 use stanchion_store::query::Row;
@@ -264,7 +263,7 @@ fn bytes<'a>(row: &Row<'a>, column: &str) -> Result<Option<&'a [u8]>, StoreError
             let bytes = row.get_ref(column)?.as_bytes_or_null();
             bytes.map_err(rusqlite::Error::from)?
         }
-        Row::Postgres(row) => row.try_get_unchecked(column)?,
+        Row::Postgres(row) => row.try_get::<Option<&str>, _>(column)?.map(str::as_bytes),
     })
 }
 

@@ -81,7 +81,7 @@ impl Sql {
         Query::new(self.name, self.text(dialect, features))
     }
 
-    /// Returns the text for `sqlx`.
+    /// Returns the text for PostgreSQL.
     pub(crate) fn postgres(&self) -> &'static str {
         self.text(Dialect::Postgres, &[])
     }

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use rusqlite::Connection;
 use stanchion_kernel::Uuid;
+use stanchion_store::postgres::query;
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Backend, Reserved, Store, StoreError, Tx};
 
@@ -221,7 +222,7 @@ pub(crate) async fn statuses(
             sqlite.look_up("product_statuses", read).await
         }
         Backend::Postgres(postgres) => {
-            let find = sqlx::query(STATUSES.postgres()).bind(&skus);
+            let find = query(STATUSES.postgres()).bind(&skus);
             let find = find.fetch_all(postgres.pool());
             let mut found: HashMap<String, Status> = HashMap::new();
             for row in postgres.timed("product_statuses", find).await? {

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, Kind};
+use stanchion_store::postgres::script;
 use stanchion_store::{Backend, StoreError, Tx};
 
 use self::postgres::{IfLocked, Writer};
@@ -85,7 +86,7 @@ impl Catalog {
     /// Updates the statistics of the query planner after a large import. SQLite's plans do not depend on statistics.
     pub async fn refresh_statistics(&self) -> Result<(), CatalogError> {
         if let Backend::Postgres(postgres) = self.store.backend() {
-            let analyze = sqlx::query(ANALYZE).execute(postgres.pool());
+            let analyze = script(ANALYZE).execute(postgres.pool());
             postgres.timed("product_analyze", analyze).await?;
         }
         Ok(())

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use rusqlite::Connection;
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::postgres::query;
 use stanchion_store::{Backend, Store, StoreError, Transaction as _, Tx};
 
 use super::diff::{Diff, category_values};
@@ -144,7 +145,7 @@ pub(crate) async fn insert(
             sqlite.timed(NAME, tx.run(step)).await
         }
         Backend::Postgres(postgres) => {
-            let query = sqlx::query(RECORD_POSTGRES)
+            let query = query(RECORD_POSTGRES)
                 .bind(column(&entries, |entry| entry.record.action.id))
                 .bind(column(&entries, |entry| entry.record.action.kind.as_str()))
                 .bind(column(&entries, |entry| {

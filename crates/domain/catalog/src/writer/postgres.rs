@@ -3,9 +3,9 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use sqlx::postgres::{PgArguments, PgRow};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::append;
+use stanchion_store::postgres::{PgQuery, PgRow, query};
 use stanchion_store::query::Row;
 use stanchion_store::{Postgres, Store, StoreError, Transaction as _, Tx};
 
@@ -30,8 +30,6 @@ pub(crate) static REMOVE_VARIANTS: Sql = Sql::new(
 /// Largest number of attempts for a transaction that fails with a conflict.
 const ATTEMPTS: u32 = 5;
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
-
-type Query<'a> = sqlx::query::Query<'a, sqlx::Postgres, PgArguments>;
 
 /// Writes in the caller's transaction, or in one of its own, which is retried after a conflict.
 pub(super) async fn write(
@@ -152,7 +150,7 @@ impl<'a> Writer<'a> {
             IfLocked::Wait => &[],
             IfLocked::Skip => &["skip"],
         };
-        let mut lock = sqlx::query(LOCK.text(Dialect::Postgres, features))
+        let mut lock = query(LOCK.text(Dialect::Postgres, features))
             .bind(of_each(writes, |write| write.id))
             .bind(writes.iter().any(Write::adds_product))
             .bind(categories)
@@ -182,11 +180,7 @@ impl<'a> Writer<'a> {
         find.run_in(self.tx, Owner::read).await
     }
 
-    async fn run(
-        &mut self,
-        name: &'static str,
-        query: Query<'_>,
-    ) -> Result<Vec<PgRow>, StoreError> {
+    async fn run(&mut self, name: &'static str, query: PgQuery) -> Result<Vec<PgRow>, StoreError> {
         let rows = query.fetch_all(self.tx.postgres()?);
         Ok(self.postgres.timed(name, rows).await?)
     }
@@ -202,7 +196,7 @@ fn changed_variants(writes: &[Write]) -> (Vec<Uuid>, Vec<Uuid>) {
 }
 
 /// Returns the statements that write a batch, in order and with their names for metrics.
-fn statements<'a>(batch: &'a [Accepted<'_>], now: Timestamp) -> Vec<(&'static str, Query<'a>)> {
+fn statements(batch: &[Accepted<'_>], now: Timestamp) -> Vec<(&'static str, PgQuery)> {
     let rewritten: Vec<_> = batch.iter().filter(|new| new.rewrites_product()).collect();
     let replaced = rewritten.iter().filter(|new| !new.write.is_new());
     let replaced: Vec<Uuid> = replaced.map(|new| new.write.id).collect();
@@ -210,14 +204,14 @@ fn statements<'a>(batch: &'a [Accepted<'_>], now: Timestamp) -> Vec<(&'static st
     let removed: Vec<Uuid> = removed.map(|variant| variant.id).collect();
     let mut statements = Vec::new();
     if !replaced.is_empty() {
-        let leave = sqlx::query(LEAVE_CATEGORIES.postgres()).bind(json(&replaced));
+        let leave = query(LEAVE_CATEGORIES.postgres()).bind(json(&replaced));
         statements.push(("product_leave_categories", leave));
     }
     if !rewritten.is_empty() {
         statements.push(("product_write", write_products(&rewritten)));
     }
     if !removed.is_empty() {
-        let remove = sqlx::query(REMOVE_VARIANTS.postgres()).bind(json(&removed));
+        let remove = query(REMOVE_VARIANTS.postgres()).bind(json(&removed));
         statements.push(("variant_delete", remove));
     }
     if batch.iter().any(|new| !new.write.variants.is_empty()) {
@@ -226,8 +220,8 @@ fn statements<'a>(batch: &'a [Accepted<'_>], now: Timestamp) -> Vec<(&'static st
     statements
 }
 
-fn write_products<'a>(batch: &[&'a Accepted<'_>]) -> Query<'a> {
-    let query = sqlx::query(PRODUCTS.postgres())
+fn write_products(batch: &[&Accepted<'_>]) -> PgQuery {
+    let query = query(PRODUCTS.postgres())
         .bind(of_each(batch, |new| new.write.id))
         .bind(of_each(batch, |new| new.write.version))
         .bind(of_each(batch, |new| new.saved.updated_at.to_datetime()))
@@ -240,7 +234,7 @@ fn write_products<'a>(batch: &[&'a Accepted<'_>]) -> Query<'a> {
 }
 
 /// Also revises the products that are not rewritten, each of which has a changed variant.
-fn write_variants<'a>(batch: &'a [Accepted<'_>], now: Timestamp) -> Query<'a> {
+fn write_variants(batch: &[Accepted<'_>], now: Timestamp) -> PgQuery {
     let mut rows: Vec<(&Accepted<'_>, &VariantWrite)> = Vec::new();
     for new in batch {
         rows.extend(new.write.variants.iter().map(|variant| (new, variant)));
@@ -254,7 +248,7 @@ fn write_variants<'a>(batch: &'a [Accepted<'_>], now: Timestamp) -> Query<'a> {
     }
     let revised = batch.iter().filter(|new| !new.rewrites_product());
     let revised: Vec<Uuid> = revised.map(|new| new.write.id).collect();
-    let query = sqlx::query(VARIANTS.postgres())
+    let query = query(VARIANTS.postgres())
         .bind(of_each(&rows, |(_, variant)| variant.id))
         .bind(of_each(&rows, |(new, _)| new.write.id))
         .bind(of_each(&rows, |(new, _)| new.write.version))
@@ -269,7 +263,7 @@ fn write_variants<'a>(batch: &'a [Accepted<'_>], now: Timestamp) -> Query<'a> {
 }
 
 /// Binds an array for each column.
-fn bind_columns<'a, T>(mut query: Query<'a>, columns: &[Column<T>], rows: &[&'a T]) -> Query<'a> {
+fn bind_columns<T>(mut query: PgQuery, columns: &[Column<T>], rows: &[&T]) -> PgQuery {
     for column in columns {
         let rows = rows.iter().copied();
         query = match *column {
