@@ -37,7 +37,11 @@ pub(crate) async fn append(tx: &mut Tx, changes: Vec<Change>) {
                 .await
                 .unwrap();
         }
-        TxKind::Postgres(tx) => append_postgres(tx, &changes).await.unwrap(),
+        TxKind::Postgres(tx) => append_postgres(&changes)
+            .execute(tx)
+            .await
+            .map(drop)
+            .unwrap(),
     }
 }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use sqlx::{Connection as _, Executor as _, PgConnection};
 use stanchion_kernel::{Clock, Entropy, Timestamp};
+use stanchion_store::postgres::{query_scalar, script};
 use stanchion_store::{Migration, Migrations, Store, StoreConfig, StoreError};
 use stanchion_testkit::{
     Database, Postgres, assert_contains, assert_lacks, eventually, hold, within,
@@ -65,7 +66,7 @@ async fn shop_with_report() -> (Database, Store, PgConnection) {
 async fn wait_for_waiters(store: &Store, lock: &str, expected: i64) {
     let waiters = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = $1";
     eventually(lock, DEADLINE, || async {
-        let count = sqlx::query_scalar::<_, i64>(waiters).bind(lock);
+        let count = query_scalar::<i64>(waiters).bind(lock);
         count.fetch_one(backend(store).pool()).await.unwrap() == expected
     })
     .await;
@@ -77,7 +78,7 @@ async fn a_migration_that_waits_for_a_lock_lets_writes_pass_and_finishes_later()
     let (_database, store, mut report) = shop_with_report().await;
     let migration = start(&store, &[TABLES, COLUMNS]);
     wait_for_waiters(&store, "relation", 1).await;
-    backend(&store).pool().execute(SALE).await.unwrap();
+    script(SALE).execute(backend(&store).pool()).await.unwrap();
     // A deadlock: the next attempt holds `orders` and waits for `stock`, and this session does the opposite.
     wait_for_waiters(&store, "relation", 1).await;
     report.execute(SALE).await.unwrap();
@@ -113,7 +114,7 @@ async fn an_interrupted_index_is_rebuilt_once_by_competing_processes() {
     report.execute(SALE).await.unwrap();
     let interrupted = start(&store, &[TABLES, INDEX]);
     wait_for_waiters(&store, "virtualxid", 1).await;
-    backend(&store).pool().execute(SALE).await.unwrap();
+    script(SALE).execute(backend(&store).pool()).await.unwrap();
     interrupted.abort();
     wait_for_waiters(&store, "virtualxid", 0).await;
     assert_eq!(database.psql(IS_VALID).await.trim(), "f");
