@@ -33,6 +33,7 @@ mod open_files;
 mod people;
 mod permissions;
 mod postgres_cache;
+mod postgres_login;
 mod postgres_pooler;
 mod process;
 mod read_only;

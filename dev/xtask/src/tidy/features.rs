@@ -28,6 +28,12 @@ pub(super) fn check(metadata: &Metadata) -> anyhow::Result<Vec<Violation>> {
             )
         })
         .collect();
+    if released.iter().any(|package| package.starts_with("sqlx ")) {
+        violations.push(Violation::new(
+            "stanchion",
+            "compiles sqlx, which only an application's own transactions need",
+        ));
+    }
     for member in metadata.members() {
         let alone = packages(&["--package", &member.name])?;
         if let Some(package) = alone.difference(&tested).find(|package| !is_ours(package)) {
@@ -58,7 +64,8 @@ fn sql_drivers_of_the_limiter() -> anyhow::Result<Vec<Violation>> {
     Ok(drivers.map(violation).collect())
 }
 
-/// Lists the packages of a build, each with its features. `conformance` is omitted, because it only adds tests.
+/// Lists the packages of a build, each with its features. `conformance` is omitted, because it only adds tests, and so
+/// is the store's `sqlx`, which only adds another kind of transaction.
 fn packages(selection: &[&str]) -> anyhow::Result<BTreeSet<String>> {
     let mut tree = shell::cargo("tree --locked --prefix none");
     tree.args(["--format", "{p} {f}"]);
@@ -68,7 +75,8 @@ fn packages(selection: &[&str]) -> anyhow::Result<BTreeSet<String>> {
     let text = text
         .replace(" (*)", "")
         .replace("conformance,", "")
-        .replace("conformance", "");
+        .replace("conformance", "")
+        .replace(",sqlx\n", "\n");
     Ok(text
         .lines()
         .filter(|line| !line.is_empty())

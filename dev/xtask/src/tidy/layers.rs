@@ -52,6 +52,7 @@ const LAYERS: &[(&str, Layer)] = &[
 ];
 /// The domain crates that the middleware needs.
 const FOR_WEB: [&str; 3] = ["stanchion-guard", "stanchion-incident", "stanchion-limiter"];
+const POSTGRES_DRIVERS: [&str; 2] = ["sqlx", "tokio-postgres"];
 const TESTKIT: &str = "stanchion-testkit";
 const WORKSPACE_HACK: &str = "stanchion-workspace-hack";
 
@@ -69,10 +70,19 @@ pub(super) fn check<'a>(members: impl Iterator<Item = &'a Package>) -> Vec<Viola
             continue;
         };
         for dependency in &package.dependencies {
+            let for_tests = dependency.kind.as_deref() == Some("dev");
+            let may_use_drivers =
+                for_tests || from == Layer::Outside || package.name == "stanchion-store";
+            if POSTGRES_DRIVERS.contains(&&*dependency.name) && !may_use_drivers {
+                let what = format!(
+                    "imports {}, but only the store knows the driver",
+                    dependency.name
+                );
+                violations.push(Violation::new(&package.name, what));
+            }
             let Some(to) = layer(&dependency.name) else {
                 continue;
             };
-            let for_tests = dependency.kind.as_deref() == Some("dev");
             if let Some(why) = problem(from, to, &dependency.name, for_tests) {
                 let what = format!("imports {}, but {why}", dependency.name);
                 violations.push(Violation::new(&package.name, what));
@@ -156,6 +166,7 @@ mod tests {
             ("web", "stanchion-shop", None, "dependencies go"),
             ("store", TESTKIT, None, "dev-dependency only"),
             ("testkit", "stanchion-sim", None, "nothing may import"),
+            ("jobs", "tokio-postgres", None, "only the store"),
             ("news", "serde", None, "has no layer"),
         ] {
             let found = violations(&format!("stanchion-{name}"), imports, kind);
