@@ -38,7 +38,10 @@ pub use mongodb::MongoDb;
 pub use network::{Network, free_address};
 pub use pgbouncer::PgBouncer;
 pub use ports::free_port;
-pub use postgres::{Database, Plan, Postgres, PostgresOptions, PostgresPair, full_scan};
+pub use postgres::{
+    Database, Exchange, Paused, Plan, Postgres, PostgresOptions, PostgresPair, PostgresProxy,
+    full_scan,
+};
 pub use process::{Process, Running};
 pub use proxy::{Direction, Proxy};
 pub use redis::{Redis, RedisCluster, RedisOptions, Sentinels, SentinelsOptions};

@@ -35,10 +35,14 @@ impl PgBouncer {
     /// # Panics
     /// If `PgBouncer` is not installed (the message contains the install command) or does not start.
     pub async fn start(server: &Postgres, connections: u32) -> Self {
+        Self::in_front_of(server.port(), connections).await
+    }
+
+    /// Like [`PgBouncer::start`], for a loopback port such as that of a proxy.
+    pub async fn in_front_of(server_port: u16, connections: u32) -> Self {
         let directory = TempDir::new().expect("a temporary directory can be made");
         let file = directory.path().join("pgbouncer.ini");
         let port = free_port();
-        let server_port = server.port();
         let mut settings = format!(
             "[databases]\n* = host=127.0.0.1 port={server_port} user=postgres\n[pgbouncer]\n\
              listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\nauth_type = any\n\
@@ -69,6 +73,11 @@ impl PgBouncer {
         })
         .await;
         pooler
+    }
+
+    /// The port for clients.
+    pub fn port(&self) -> u16 {
+        self.port
     }
 
     /// Replaces the address of the server in a URL by the address of the pooler.

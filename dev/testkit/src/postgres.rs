@@ -2,6 +2,7 @@ mod database;
 mod installation;
 mod pair;
 mod plan;
+mod proxy;
 mod server;
 mod supervisor;
 
@@ -15,6 +16,7 @@ use self::server::Server;
 pub use self::database::Database;
 pub use self::pair::PostgresPair;
 pub use self::plan::{Plan, full_scan};
+pub use self::proxy::{Exchange, Paused, PostgresProxy};
 
 const PAGE_BYTES: u64 = 8192;
 
