@@ -50,7 +50,7 @@ mod overload;
 mod people;
 mod postgres_cache;
 mod postgres_pool;
-mod postgres_statements;
+mod postgres_round_trips;
 mod preconditions;
 mod prices;
 mod private_attributes;

@@ -1,0 +1,294 @@
+//! The round trips to PostgreSQL of each main route, and whether its statements are planned again. Unlike a duration, neither depends on
+//! the machine. Run the tests with `--nocapture` to see every flight.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use reqwest::Method;
+use serde_json::{Value, json};
+use stanchion_testkit::{Database, Exchange, PgBouncer, Postgres, PostgresOptions, PostgresProxy};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, Options, World, id_of, product};
+
+/// Requests before the measurement. PostgreSQL plans the first six executions on each connection, and a route uses up to four.
+const WARM_UP: usize = 30;
+const MEASURED: usize = 20;
+
+/// A catalog that is large enough to give the planner a choice. Each product has one variant, with the same id.
+const FILL: &str = "
+INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, 'EUR');
+INSERT INTO stanchion_catalog.products (id, slug, name, name_key, categories, status, listing, version, created_at, updated_at, edited_at)
+SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, 'lamp-' || n, 'Lamp', 'lamp', '[\"lamps\"]', 'active', 'active', 1,
+    now(), now(), now()
+FROM generate_series(0, 10000) AS n;
+INSERT INTO stanchion_catalog.variants (id, product_id, sku, regular_price, currency, version, created_at, updated_at)
+SELECT id, id, replace(slug, 'lamp', 'S'), 100, 'EUR', 1, created_at, updated_at FROM stanchion_catalog.products;
+UPDATE stanchion_catalog.variants SET sale_price = 50 WHERE sku LIKE 'S-5__';
+INSERT INTO stanchion_stock.stock SELECT sku, 100, 0, 1, 0, now() FROM stanchion_catalog.variants;
+INSERT INTO stanchion_store.feed (topic, key, version, kind) SELECT 'other', sku, 1, 'created' FROM stanchion_catalog.variants;
+ANALYZE stanchion_catalog.products, stanchion_catalog.variants, stanchion_stock.stock, stanchion_store.feed";
+
+/// Lists the statements that were planned for most requests. Rarer ones belong to background tasks.
+const PLANNED: &str = r"
+SELECT regexp_replace(query, '\s+', ' ', 'g') FROM pg_stat_statements WHERE toplevel AND plans > :requests / 2";
+
+/// Parts of statements whose number depends on time: polls of the change feed and of the mitigations, notifications, and checks of
+/// connections.
+const BACKGROUND: [&str; 4] = [
+    "pg_current_snapshot",
+    "FROM stanchion_guard.entries",
+    "pg_notify",
+    "transaction_read_only",
+];
+
+struct Shop {
+    world: World,
+    key: String,
+    report: String,
+    failures: Vec<String>,
+    proxy: PostgresProxy,
+    pooler: Option<PgBouncer>,
+    database: Database,
+    _postgres: Postgres,
+}
+
+impl Shop {
+    async fn start(is_pooled: bool) -> Self {
+        let settings = [
+            ("shared_preload_libraries", "pg_stat_statements"),
+            ("pg_stat_statements.track_planning", "on"),
+            // New statistics make PostgreSQL plan again.
+            ("autovacuum", "off"),
+        ];
+        let postgres = Postgres::start(PostgresOptions {
+            settings: settings
+                .map(|(name, value)| (name.into(), value.into()))
+                .into(),
+            ..PostgresOptions::default()
+        })
+        .await;
+        let database = postgres.empty_database().await;
+        let mut options = Options {
+            // The search index would read each changed product.
+            settings: "[search]\nenabled = false",
+            database: Some(|config| config.max_connections = 3),
+            caches_keys: true,
+            ..Options::default()
+        };
+        let mut url = database.url().to_owned();
+        let mut pooler = None;
+        if is_pooled {
+            url = pooler
+                .insert(PgBouncer::start(&postgres, 4).await)
+                .url(&url);
+            options.database = Some(|config| config.pooler = true);
+        }
+        let proxy = PostgresProxy::start(&url).await;
+        let world = World::over(proxy.url(), options).await;
+        let key = world
+            .key(&[
+                Scope::CatalogRead,
+                Scope::CatalogWrite,
+                Scope::StockWrite,
+                Scope::JobsEnqueue,
+                Scope::JobsWork,
+            ])
+            .await;
+        database.psql("CREATE EXTENSION pg_stat_statements").await;
+        database.psql(FILL).await;
+        Self {
+            world,
+            key,
+            report: String::new(),
+            failures: Vec::new(),
+            proxy,
+            pooler,
+            database,
+            _postgres: postgres,
+        }
+    }
+
+    /// Sends numbered requests one after another, and checks the round trips that each needs. Returns the responses.
+    async fn expect(
+        &mut self,
+        name: &str,
+        max_round_trips: usize,
+        request: impl Fn(usize) -> (Method, String, Value),
+    ) -> Vec<Value> {
+        let mut responses = Vec::new();
+        for n in 0..WARM_UP + MEASURED {
+            if n == WARM_UP {
+                self.database
+                    .psql("SELECT pg_stat_statements_reset()")
+                    .await;
+                self.proxy.take_exchanges();
+            }
+            let (method, path, body) = request(n);
+            let mut request = self
+                .world
+                .overwrite(method.clone(), &path)
+                .bearer_auth(&self.key);
+            let is_worker = path.ends_with("/claim") || path.ends_with("/complete");
+            if (method == Method::POST && !is_worker) || path.starts_with("/v1/reservations") {
+                request = request.header("idempotency-key", n);
+            }
+            if !body.is_null() {
+                request = request.json(&body);
+            }
+            let response = request.fetch().await;
+            assert!(
+                response.status().is_success(),
+                "{}\n{path}: {:?}",
+                self.report,
+                response.text().await
+            );
+            responses.push(response.json().await.unwrap_or_default());
+        }
+        let for_pooler = usize::from(self.pooler.is_some() && max_round_trips > 0);
+        self.check_round_trips(name, max_round_trips + for_pooler);
+        // An older PgBouncer cannot keep statements prepared.
+        if self.pooler.is_none() {
+            self.check_plans(name).await;
+        }
+        responses
+    }
+
+    fn check_round_trips(&mut self, name: &str, limit: usize) {
+        let mut flights = 0;
+        let mut counts = BTreeMap::<Exchange, usize>::new();
+        for exchange in self.proxy.take_exchanges() {
+            if !is_background(&exchange) {
+                flights += exchange.flights.len();
+                *counts.entry(exchange).or_default() += 1;
+            }
+        }
+        // Rounding ignores rare work, such as a new connection.
+        let round_trips = (flights + MEASURED / 2) / MEASURED;
+        let summary = format!("{name}: {round_trips} round trips, at most {limit}");
+        writeln!(self.report, "{summary}").unwrap();
+        for (exchange, count) in counts {
+            writeln!(self.report, "  {count} times in {MEASURED} requests").unwrap();
+            for (number, flight) in (1..).zip(exchange.flights) {
+                for sql in flight {
+                    writeln!(self.report, "    {number}: {:.110}", one_line(&sql)).unwrap();
+                }
+            }
+        }
+        // Without any round trip, the test has measured a cache by mistake.
+        if round_trips > limit || (round_trips == 0 && limit > 0) {
+            self.failures.push(summary);
+        }
+    }
+
+    async fn check_plans(&mut self, name: &str) {
+        let planned = PLANNED.replace(":requests", &MEASURED.to_string());
+        for sql in self.database.psql(&planned).await.lines() {
+            self.failures.push(format!("{name} plans again: {sql}"));
+        }
+    }
+}
+
+fn is_background(exchange: &Exchange) -> bool {
+    let mut statements = exchange.flights.iter().flatten();
+    statements.any(|sql| BACKGROUND.iter().any(|part| sql.contains(part)))
+}
+
+fn one_line(sql: &str) -> String {
+    let words: Vec<_> = sql
+        .lines()
+        .filter(|line| !line.trim_start().starts_with("--"))
+        .flat_map(str::split_whitespace)
+        .collect();
+    words.join(" ")
+}
+
+fn id(n: usize) -> String {
+    format!("00000000-0000-7000-8000-{n:012}")
+}
+
+/// A cart whose variants are in no other one, so that none of them is cached.
+fn cart(n: usize) -> Value {
+    let line = |at| json!({"sku": format!("S-{}", 3 * n + at), "quantity": 1});
+    json!({"lines": [line(0), line(1), line(2)]})
+}
+
+async fn check_main_routes(mut shop: Shop) {
+    let get = |path: String| (Method::GET, path, Value::Null);
+    let post = |path: &str, body| (Method::POST, path.to_owned(), body);
+
+    let by_id = |n| get(format!("/v1/products/{}", id(n)));
+    let by_slug = |n: usize| get(format!("/v1/products/lamp-{n}"));
+    shop.expect("a page by id", 2, by_id).await;
+    shop.expect("a cached page by id", 0, |_| by_id(0)).await;
+    shop.expect("a page by slug", 2, |n| by_slug(n + 100)).await;
+    shop.expect("a cached page by slug", 0, |_| by_slug(100))
+        .await;
+    let pages = shop
+        .expect("a page with a sale", 2, |n| by_slug(n + 500))
+        .await;
+    assert_eq!(pages[0]["variants"][0]["price"], 50, "{}", pages[0]);
+    shop.expect("a variant", 1, |n| get(format!("/v1/variants/{}", id(n))))
+        .await;
+    let availability = |n| get(format!("/v1/availability?sku=S-{}&sku=S-9000", n + 8_000));
+    shop.expect("availability", 1, availability).await;
+
+    let create = |n| post("/v1/products", product(&format!("NEW-{n}"), "active"));
+    shop.expect("create a product", 2, create).await;
+    for (resource, first) in [("product", 200), ("variant", 300)] {
+        let reprice = |n| {
+            let path = format!("/v1/{resource}s/{}", id(first + n));
+            (Method::PATCH, path, json!({"regular_price": 200}))
+        };
+        shop.expect(&format!("change a {resource}'s price"), 3, reprice)
+            .await;
+    }
+
+    let carts = shop
+        .expect("reserve a cart", 3, |n| post("/v1/reservations", cart(n)))
+        .await;
+    let path = |n: usize| format!("/v1/reservations/{}", id_of(&carts[n]));
+    shop.expect("change a cart", 3, |n| {
+        (Method::PATCH, path(n), cart(n + 1_000))
+    })
+    .await;
+    for step in ["confirm", "fulfill"] {
+        shop.expect(step, 3, |n| {
+            post(&format!("{}/{step}", path(n)), Value::Null)
+        })
+        .await;
+    }
+    let adjust = |n| {
+        post(
+            &format!("/v1/stock/S-{}/adjustments", n + 7_000),
+            json!({"delta": 5}),
+        )
+    };
+    shop.expect("adjust the stock", 3, adjust).await;
+
+    let enqueue = |_| post("/v1/jobs", json!({"kind": "mail", "queue": "mail"}));
+    shop.expect("enqueue a job", 2, enqueue).await;
+    let claim = |_| post("/v1/queues/mail/claim", json!({"worker": "test"}));
+    let claims = shop.expect("claim a job", 1, claim).await;
+    let complete = |n: usize| {
+        let job = &claims[n]["jobs"][0];
+        let report = json!({"attempt": job["attempt"], "lease": job["lease"]});
+        post(&format!("/v1/jobs/{}/complete", id_of(job)), report)
+    };
+    shop.expect("complete a job", 1, complete).await;
+
+    eprintln!("{}", shop.report);
+    assert!(shop.failures.is_empty(), "{:#?}", shop.failures);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn main_routes_need_few_round_trips_and_no_planning() {
+    check_main_routes(Shop::start(false).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and PgBouncer"]
+async fn a_pooler_adds_at_most_one_round_trip() {
+    check_main_routes(Shop::start(true).await).await;
+}
