@@ -39,6 +39,6 @@ pub use postgres::{Postgres, StoredTime};
 pub use reserved::Reserved;
 pub use shared_reads::SharedReads;
 pub use sqlite::{Sqlite, SqliteTx, restore_mark};
-pub use statement::{Rendered, Statement};
+pub use statement::{Dialect, Rendered, Statement};
 pub use store::{Backend, Store};
 pub use tx::{Transaction, Tx, TxKind};

@@ -7,14 +7,8 @@
 //! SELECT id FROM stanchion_web.keys WHERE expires_at > now() + $1
 //! ```
 //!
-//! SQLite has neither schemas nor a type for time, so it gets the names that our migrations use there, and the clock of the process:
-//!
-//! ```sql
-//! SELECT id FROM stanchion_web_keys WHERE expires_at_us > $now + $1
-//! ```
-//!
-//! Nothing else is translated. Where the dialects differ, end a line with `--? postgres` or `--? !postgres`, as in a
-//! [`Statement`](crate::Statement).
+//! [`Statement`](crate::Statement) says how it is translated. Where the dialects differ otherwise, end a line with `--? postgres` or
+//! `--? !postgres`.
 
 use std::time::Duration;
 
@@ -23,7 +17,7 @@ use rusqlite::types::{FromSql, Value};
 use stanchion_kernel::Timestamp;
 
 use crate::postgres::{Decode, Interval, Parameter, PgQuery, PgRow, query};
-use crate::statement::kept;
+use crate::statement::Texts;
 use crate::{Backend, Reserved, Store, StoreError, StoredTime, Tx, TxKind};
 
 /// Longest duration in microseconds, about 146,000 years. Adding it to the present time overflows in neither database.
@@ -33,10 +27,27 @@ const MAX_DURATION_US: i64 = i64::MAX / 2;
 #[must_use]
 pub struct Query {
     name: &'static str,
-    sql: &'static str,
+    texts: &'static Texts,
     reserved: Option<Reserved>,
-    sqlite_values: Vec<Value>,
-    postgres: PgQuery,
+    values: Vec<Box<dyn Bound>>,
+}
+
+/// A value that is encoded only when its database is known.
+trait Bound: Send + Sync {
+    fn into_sqlite(self: Box<Self>) -> Value;
+    fn bind_to(&self, query: PgQuery) -> PgQuery;
+}
+
+/// A value for PostgreSQL, and its conversion for SQLite.
+impl<T: Parameter + Send + Sync> Bound for (T, fn(T) -> Value) {
+    fn into_sqlite(self: Box<Self>) -> Value {
+        let (value, convert) = *self;
+        convert(value)
+    }
+
+    fn bind_to(&self, query: PgQuery) -> PgQuery {
+        query.bind(&self.0)
+    }
 }
 
 /// A row of a [`Query`].
@@ -52,21 +63,24 @@ type Convert<T> = fn(&Row<'_>) -> Result<T, StoreError>;
 impl Query {
     /// Creates a query. Its duration is recorded under `name`.
     pub fn new(name: &'static str, sql: &'static str) -> Self {
+        Self::from_texts(name, Texts::of(sql))
+    }
+
+    pub(crate) fn from_texts(name: &'static str, texts: &'static Texts) -> Self {
         Self {
             name,
-            sql,
+            texts,
             reserved: None,
-            sqlite_values: Vec::new(),
-            postgres: query(for_postgres(sql)),
+            values: Vec::new(),
         }
     }
 
     /// Adds the next value: first `$1`, then `$2`.
     pub fn bind<T>(self, value: T) -> Self
     where
-        T: Clone + Into<Value> + Parameter,
+        T: Into<Value> + Parameter + Send + Sync + 'static,
     {
-        self.bind_each(value.clone().into(), value)
+        self.bind_with(value, T::into)
     }
 
     /// Adds a duration, which the statement can add to a time.
@@ -75,18 +89,28 @@ impl Query {
             i64::try_from(duration.as_micros())
                 .map_or(MAX_DURATION_US, |us| us.min(MAX_DURATION_US))
         });
-        self.bind_each(micros.into(), micros.map(Interval))
+        self.bind_with(micros.map(Interval), |interval| {
+            interval.map(|Interval(micros)| micros).into()
+        })
     }
 
     /// Adds a list of words: an array on PostgreSQL, and a text with spaces on SQLite.
     pub fn bind_words(self, words: &[String]) -> Self {
-        self.bind_each(words.join(" ").into(), words)
+        self.bind_with(words.to_vec(), |words| words.join(" ").into())
     }
 
-    fn bind_each(mut self, sqlite: Value, postgres: impl Parameter) -> Self {
-        self.sqlite_values.push(sqlite);
-        self.postgres = self.postgres.bind(postgres);
+    fn bind_with<T>(mut self, value: T, for_sqlite: fn(T) -> Value) -> Self
+    where
+        T: Parameter + Send + Sync + 'static,
+    {
+        self.values.push(Box::new((value, for_sqlite)));
         self
+    }
+
+    /// Returns the statement for a [flight](crate::postgres::Flight), with its name. Read its rows through [`Row::Postgres`].
+    pub fn into_postgres(self) -> PgQuery {
+        let name = self.name;
+        self.on_postgres().named(name)
     }
 
     /// Runs the query on a reserved connection, unless it is in a transaction.
@@ -105,7 +129,7 @@ impl Query {
         match self.backend(store) {
             Backend::Sqlite(sqlite) => sqlite.read(name, self.on_sqlite(store, convert)).await,
             Backend::Postgres(postgres) => {
-                let rows = postgres.timed(name, self.postgres.fetch_all(postgres.pool()));
+                let rows = postgres.timed(name, self.on_postgres().fetch_all(postgres.pool()));
                 convert_all(&rows.await?, convert)
             }
         }
@@ -130,8 +154,10 @@ impl Query {
                 sqlite.write_unhinted(name, write).await
             }
             Backend::Postgres(postgres) => {
-                let rows =
-                    postgres.timed(name, self.postgres.fetch_all(postgres.pool().for_writes()));
+                let rows = postgres.timed(
+                    name,
+                    self.on_postgres().fetch_all(postgres.pool().for_writes()),
+                );
                 convert_all(&rows.await.map_err(StoreError::of_commit)?, convert)
             }
         }
@@ -156,7 +182,7 @@ impl Query {
                 sqlite.timed(name, step).await
             }
             (TxKind::Postgres(tx), Backend::Postgres(postgres)) => {
-                let rows = postgres.timed(name, self.postgres.fetch_all(tx));
+                let rows = postgres.timed(name, self.on_postgres().fetch_all(tx));
                 convert_all(&rows.await?, convert)
             }
             _ => unreachable!("a transaction runs on the database of its store"),
@@ -169,22 +195,29 @@ impl Query {
             .map_or_else(|| backend.clone(), |work| backend.reserved(work))
     }
 
+    fn on_postgres(self) -> PgQuery {
+        self.values
+            .iter()
+            .fold(query(self.texts.postgres.sql), |query, value| {
+                value.bind_to(query)
+            })
+    }
+
     fn on_sqlite<T>(
         self,
         store: &Store,
         convert: Convert<T>,
     ) -> impl FnOnce(&Connection) -> Result<Vec<T>, StoreError> + use<T> {
-        let sql = for_sqlite(self.sql);
+        let text = &self.texts.sqlite;
         let now = store.clock().now().as_micros();
-        let numbered = (1..).map(|number| format!("${number}"));
-        let mut values: Vec<_> = numbered.zip(self.sqlite_values).collect();
-        values.push(("$now".to_owned(), now.into()));
         move |connection| {
-            let mut statement = connection.prepare_cached(&sql)?;
-            for (name, value) in values {
-                if let Some(index) = statement.parameter_index(&name)? {
-                    statement.raw_bind_parameter(index, value)?;
-                }
+            let mut statement = connection.prepare_cached(text.sql)?;
+            // The last values can belong to lines that this text does not have.
+            for (number, value) in (1..=statement.parameter_count()).zip(self.values) {
+                statement.raw_bind_parameter(number, value.into_sqlite())?;
+            }
+            if let Some(number) = text.clock_parameter {
+                statement.raw_bind_parameter(number, now)?;
             }
             let rows = statement.raw_query();
             rows.and_then(|row| convert(&Row::Sqlite(row))).collect()
@@ -250,31 +283,14 @@ impl Row<'_> {
     }
 }
 
-/// Returns the text that PostgreSQL gets, for a test of its query plan.
-pub fn for_postgres(sql: &'static str) -> String {
-    lines(sql, &["postgres"])
+/// Returns the text that PostgreSQL gets for a [`Query`].
+pub fn for_postgres(sql: &'static str) -> &'static str {
+    Texts::of(sql).postgres.sql
 }
 
-/// Returns the text that SQLite gets, for a test of its query plan.
-pub fn for_sqlite(sql: &'static str) -> String {
-    let sql = lines(sql, &[]).replace("now()", "$now");
-    let is_separator = |c: char| !c.is_ascii_alphanumeric() && c != '_';
-    let translate = |piece: &str| {
-        let (word, separator) = piece.split_at(piece.trim_end_matches(is_separator).len());
-        match separator {
-            "." if word.starts_with("stanchion_") => format!("{word}_"),
-            _ if word.ends_with("_at") => format!("{word}_us{separator}"),
-            _ => piece.to_owned(),
-        }
-    };
-    sql.split_inclusive(is_separator).map(translate).collect()
-}
-
-fn lines(sql: &'static str, features: &[&'static str]) -> String {
-    sql.lines()
-        .filter_map(|line| kept(line, features))
-        .collect::<Vec<_>>()
-        .join("\n")
+/// Returns the text that SQLite gets for a [`Query`].
+pub fn for_sqlite(sql: &'static str) -> &'static str {
+    Texts::of(sql).sqlite.sql
 }
 
 #[cfg(test)]
@@ -292,7 +308,7 @@ LIMIT 1 --? !postgres";
     fn sqlite_gets_its_own_names_and_the_time_of_the_process() {
         assert_eq!(
             for_sqlite(SQL),
-            "SELECT k.id, k.created_at_us, $now AS read_at_us FROM stanchion_web_keys AS k\nWHERE expires_at_us>$now + $1\nLIMIT 1"
+            "SELECT k.id, k.created_at_us, ?2 AS read_at_us FROM stanchion_web_keys AS k\nWHERE expires_at_us>?2 + ?1\nLIMIT 1"
         );
     }
 
@@ -302,5 +318,11 @@ LIMIT 1 --? !postgres";
             for_postgres(SQL),
             "SELECT k.id, k.created_at, now() AS read_at FROM stanchion_web.keys AS k\nWHERE expires_at>now() + $1\nFOR SHARE"
         );
+    }
+
+    #[test]
+    fn a_text_is_translated_once() {
+        let sql = SQL;
+        assert!(std::ptr::eq(for_sqlite(sql), for_sqlite(sql)));
     }
 }

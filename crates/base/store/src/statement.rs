@@ -1,135 +1,183 @@
-use std::collections::BTreeMap;
-use std::sync::{PoisonError, RwLock};
+//! The one place that rewrites SQL.
 
-/// A statement in a `.sql` file with optional lines, so that one text serves several similar queries.
+mod render;
+
+use std::collections::BTreeMap;
+use std::sync::{OnceLock, PoisonError, RwLock};
+
+use rusqlite::{Connection, Params};
+
+use crate::StoreError;
+use crate::query::{Query, Row};
+
+/// A statement whose text depends on the database, or has optional lines. Each of its texts is made once, so keep it in a `static`.
 ///
-/// A line that ends in `--? a b` is used only with the features `a` and `b`. A line that ends in `--? !a` is used only without
-/// the feature `a`. Parameters have the form `:name`. SQLite binds them by name; for PostgreSQL they are numbered.
+/// Write it for PostgreSQL. SQLite has neither schemas nor a type for time, so it gets the names that our migrations use there:
+///
+/// | written | PostgreSQL | SQLite |
+/// |---|---|---|
+/// | `stanchion_web.keys` | unchanged | `stanchion_web_keys` |
+/// | `expires_at` | unchanged | `expires_at_us` |
+/// | `now()` | unchanged | a last parameter, which a [`Query`] sets from the process's clock |
+/// | `$1` | unchanged | `?1` |
+/// | `:name`, instead of numbers | numbered, see [`Rendered::parameters`] | unchanged |
+/// | `id {in SELECT …}` | `id = ANY (ARRAY(SELECT …))` | `id IN (SELECT …)` |
+///
+/// `= ANY` is always a lookup in an index. With `IN`, a plan that was made while the table was small could join it by reading all its
+/// rows, and a prepared statement keeps that plan while an import fills the table.
+///
+/// `sku {in texts $1}` and `id {in ids $1}` look for a value in a JSON array. `{numbers $1}` turns a JSON object into a table with the
+/// columns `id` and `number`.
+///
+/// A line that ends in `--? a !b` is used only with the feature `a` and without `b`. On PostgreSQL, the feature `postgres` is always set.
 #[derive(Debug)]
 pub struct Statement {
     name: &'static str,
     template: &'static str,
-    rendered: RwLock<BTreeMap<Vec<&'static str>, Rendered>>,
+    placeholders: Placeholders,
+    /// The texts without features, which need no lock.
+    plain: OnceLock<Texts>,
+    by_features: RwLock<BTreeMap<Vec<&'static str>, &'static Texts>>,
 }
 
-/// A statement for one combination of features.
+type Placeholders = fn(Dialect) -> Vec<(&'static str, String)>;
+
+/// The kind of database that a text is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Dialect {
+    /// PostgreSQL.
+    Postgres,
+    /// SQLite.
+    Sqlite,
+}
+
+/// A statement for one database and one combination of features.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rendered {
     /// Name for metrics.
     pub name: &'static str,
     /// The SQL text.
     pub sql: &'static str,
-    /// Parameters in the order of their numbers.
+    /// Named parameters in the order of their numbers.
     pub parameters: &'static [&'static str],
+    /// The number of the parameter that stands for `now()`.
+    pub(crate) clock_parameter: Option<usize>,
+}
+
+/// A statement for one combination of features.
+#[derive(Debug)]
+pub(crate) struct Texts {
+    pub(crate) postgres: Rendered,
+    pub(crate) sqlite: Rendered,
 }
 
 impl Statement {
-    /// Creates a statement from the text of its file.
+    /// Creates a statement, whose duration is recorded under `name`.
     pub const fn new(name: &'static str, template: &'static str) -> Self {
         Self {
             name,
             template,
-            rendered: RwLock::new(BTreeMap::new()),
+            placeholders: |_| Vec::new(),
+            plain: OnceLock::new(),
+            by_features: RwLock::new(BTreeMap::new()),
         }
+    }
+
+    /// Adds the caller's own placeholders with their texts, such as `{product}` for a list of columns.
+    #[must_use]
+    pub const fn with_placeholders(mut self, placeholders: Placeholders) -> Self {
+        self.placeholders = placeholders;
+        self
     }
 
     /// Returns the text for SQLite. Callers must give the features in a fixed order.
     pub fn sqlite(&self, features: &[&'static str]) -> Rendered {
-        self.render(features, |line, parameters| {
-            each_parameter(line, |name| {
-                if !parameters.contains(&name) {
-                    parameters.push(name);
-                }
-                format!(":{name}")
-            })
-        })
+        self.texts(features).sqlite
     }
 
     /// Returns the text for PostgreSQL. Callers must give the features in a fixed order.
     pub fn postgres(&self, features: &[&'static str]) -> Rendered {
-        self.render(features, |line, parameters| {
-            each_parameter(line, |name| {
-                let known = parameters.iter().position(|parameter| *parameter == name);
-                let at = known.unwrap_or_else(|| {
-                    parameters.push(name);
-                    parameters.len() - 1
-                });
-                format!("${}", at + 1)
-            })
+        self.texts(features).postgres
+    }
+
+    /// Starts a query that runs on either database.
+    pub fn query(&'static self) -> Query {
+        self.query_with(&[])
+    }
+
+    /// Starts a query with optional lines.
+    pub fn query_with(&'static self, features: &[&'static str]) -> Query {
+        Query::from_texts(self.name, self.texts(features))
+    }
+
+    /// Runs the statement on a connection to SQLite, and converts its rows.
+    pub fn rows<T>(
+        &self,
+        connection: &Connection,
+        parameters: impl Params,
+        mut convert: impl FnMut(&Row<'_>) -> Result<T, StoreError>,
+    ) -> Result<Vec<T>, StoreError> {
+        let mut statement = connection.prepare_cached(self.sqlite(&[]).sql)?;
+        let rows = statement.query_and_then(parameters, |row| convert(&Row::Sqlite(row)))?;
+        rows.collect()
+    }
+
+    /// Runs a statement without rows on a connection to SQLite.
+    pub fn execute(
+        &self,
+        connection: &Connection,
+        parameters: impl Params,
+    ) -> Result<(), StoreError> {
+        let mut statement = connection.prepare_cached(self.sqlite(&[]).sql)?;
+        statement.execute(parameters)?;
+        Ok(())
+    }
+
+    fn texts(&self, features: &[&'static str]) -> &Texts {
+        if features.is_empty() {
+            return self.plain.get_or_init(|| self.render(&[]));
+        }
+        cached(&self.by_features, features, || self.render(features))
+    }
+
+    fn render(&self, features: &[&'static str]) -> Texts {
+        Texts {
+            postgres: render::render(self, Dialect::Postgres, features),
+            sqlite: render::render(self, Dialect::Sqlite, features),
+        }
+    }
+}
+
+impl Texts {
+    /// Returns the texts of a statement that has no `static` of its own. A constant is never freed, so its address identifies it.
+    pub(crate) fn of(template: &'static str) -> &'static Self {
+        static BY_ADDRESS: RwLock<BTreeMap<(usize, usize), &'static Texts>> =
+            RwLock::new(BTreeMap::new());
+        let address = (template.as_ptr().addr(), template.len());
+        cached(&BY_ADDRESS, &address, || {
+            Statement::new("", template).render(&[])
         })
     }
-
-    fn render(
-        &self,
-        features: &[&'static str],
-        line: impl Fn(&'static str, &mut Vec<&'static str>) -> String,
-    ) -> Rendered {
-        if let Some(done) = self
-            .rendered
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get(features)
-        {
-            return *done;
-        }
-        let mut parameters = Vec::new();
-        let lines: Vec<String> = self
-            .template
-            .lines()
-            .filter_map(|text| kept(text, features))
-            .map(|text| line(text, &mut parameters))
-            .collect();
-        // The text is leaked once for each combination of features. A statement has a few dozen at most.
-        let rendered = Rendered {
-            name: self.name,
-            sql: lines.join("\n").leak(),
-            parameters: parameters.leak(),
-        };
-        let mut known = self
-            .rendered
-            .write()
-            .unwrap_or_else(PoisonError::into_inner);
-        *known.entry(features.to_vec()).or_insert(rendered)
-    }
 }
 
-/// Removes the condition of a line; `None` for comments and for lines whose condition is false.
-pub(crate) fn kept(line: &'static str, features: &[&'static str]) -> Option<&'static str> {
-    let Some((text, conditions)) = line.split_once("--?") else {
-        return (!line.trim_start().starts_with("--")).then_some(line);
-    };
-    let holds = conditions
-        .split_whitespace()
-        .all(|condition| match condition.strip_prefix('!') {
-            Some(absent) => !features.contains(&absent),
-            None => features.contains(&condition),
-        });
-    holds.then_some(text.trim_end())
-}
-
-/// Replaces each `:name`, but not `::type` casts.
-fn each_parameter(line: &'static str, mut replace: impl FnMut(&'static str) -> String) -> String {
-    let mut out = String::with_capacity(line.len());
-    let mut rest = line;
-    while let Some(colon) = rest.find(':') {
-        out.push_str(&rest[..colon]);
-        let after = &rest[colon + 1..];
-        let end = after
-            .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
-            .unwrap_or(after.len());
-        if let Some(cast) = after.strip_prefix(':') {
-            out.push_str("::");
-            rest = cast;
-        } else if end == 0 {
-            out.push(':');
-            rest = after;
-        } else {
-            out.push_str(&replace(&after[..end]));
-            rest = &after[end..];
-        }
+/// Renders texts on their first use. They are leaked, because the source code bounds their number.
+fn cached<K: Ord + ToOwned<Owned: Ord> + ?Sized>(
+    cache: &RwLock<BTreeMap<K::Owned, &'static Texts>>,
+    key: &K,
+    render: impl FnOnce() -> Texts,
+) -> &'static Texts {
+    if let Some(texts) = cache
+        .read()
+        .unwrap_or_else(PoisonError::into_inner)
+        .get(key)
+    {
+        return texts;
     }
-    out.push_str(rest);
-    out
+    cache
+        .write()
+        .unwrap_or_else(PoisonError::into_inner)
+        .entry(key.to_owned())
+        .or_insert_with(|| Box::leak(Box::new(render())))
 }
 
 #[cfg(test)]
@@ -174,5 +222,30 @@ ORDER BY a";
             statement.postgres(&["b"]).sql,
             statement.postgres(&["b"]).sql
         ));
+    }
+
+    #[test]
+    fn each_database_gets_its_own_text_of_one_statement() {
+        let statement = Statement::new(
+            "t",
+            "SELECT {columns} WHERE id {in SELECT 1 WHERE a {in texts $12}}",
+        )
+        .with_placeholders(|dialect| vec![("{columns}", format!("'{dialect:?}', seen_at"))]);
+        assert_eq!(
+            statement.postgres(&[]).sql,
+            "SELECT 'Postgres', seen_at WHERE id = ANY (ARRAY(SELECT 1 WHERE a = ANY (ARRAY(SELECT json_array_elements_text($12::text::json)))))"
+        );
+        assert_eq!(
+            statement.sqlite(&[]).sql,
+            "SELECT 'Sqlite', seen_at_us WHERE id IN (SELECT 1 WHERE a IN (SELECT value FROM json_each(?12)))"
+        );
+    }
+
+    #[test]
+    fn literals_comments_and_unknown_placeholders_stay_as_they_are() {
+        let sql = "SELECT {other}, a[1:2], -- it's $1\n'it''s :a $1 now() {in ü} $.ended_at'";
+        let statement = Statement::new("t", sql);
+        assert_eq!(statement.postgres(&[]).sql, sql);
+        assert_eq!(statement.sqlite(&[]).sql, sql);
     }
 }

@@ -98,7 +98,7 @@ async fn every_statement_uses_an_index() {
         .await;
     database.psql("VACUUM ANALYZE").await;
     database.assert_indexed(&statements(), &ALL).await;
-    let shared = SHARED.map(|(sql, index)| (&*for_postgres(sql).leak(), index));
+    let shared = SHARED.map(|(sql, index)| (for_postgres(sql), index));
     // These read an index from a cursor on, up to a limit.
     database
         .assert_indexed(

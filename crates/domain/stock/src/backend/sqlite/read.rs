@@ -233,7 +233,7 @@ fn follow_renames(
     connection: &Connection,
     mut found: Reservation,
 ) -> Result<Reservation, StoreError> {
-    static PRESENT: LazyLock<String> = LazyLock::new(|| query::for_sqlite(former_skus::PRESENT));
+    static PRESENT: LazyLock<&str> = LazyLock::new(|| query::for_sqlite(former_skus::PRESENT));
     let mut former = Vec::new();
     for line in found.renamable() {
         let mut statement = connection.prepare_cached(&PRESENT)?;
