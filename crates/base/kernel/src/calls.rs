@@ -71,6 +71,27 @@ impl Calls {
         std::mem::take(&mut self.record())
     }
 
+    /// Adds the calls of a batch, which several requests share, to the current request. This must not be that request's own recorder.
+    pub fn copy_to_current(&self) {
+        let Some(current) = Self::current() else {
+            return;
+        };
+        let shift = |offset: Duration| (self.started() + offset).saturating_sub(current.started());
+        let mut record = current.record();
+        let room = MAX_ENTRIES.saturating_sub(record.calls.len());
+        for call in self.record().calls.iter().take(room) {
+            record.calls.push(Call {
+                start: shift(call.start),
+                end: call.end.map(shift),
+                ..*call
+            });
+        }
+    }
+
+    fn started(&self) -> Duration {
+        self.0.1
+    }
+
     fn current() -> Option<Self> {
         CURRENT.try_with(Clone::clone).ok()?
     }
@@ -125,4 +146,27 @@ pub fn tag(name: &'static str, value: &dyn Display) {
 /// Attributes the calls of a future to the current request, also if another task runs it.
 pub fn inherit<F: Future>(future: F) -> impl Future<Output = F::Output> {
     CURRENT.scope(Calls::current(), future)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Timestamp;
+
+    #[test]
+    fn a_request_gets_the_calls_of_its_batch_at_their_times() {
+        let second = Duration::from_secs(1);
+        let (clock, hand) = Clock::manual(Timestamp::default());
+        let request = Calls::new(clock.clone(), clock.monotonic());
+        hand.advance(second);
+        let batch = Calls::new(clock.clone(), clock.monotonic());
+        CURRENT.sync_scope(Some(batch.clone()), || {
+            let _call = begin(CallKind::Statement, "shared");
+            hand.advance(second);
+        });
+        CURRENT.sync_scope(Some(request.clone()), || batch.copy_to_current());
+        let call = request.take().calls.remove(0);
+        assert_eq!(call.name, "shared");
+        assert_eq!((call.start, call.end), (second, Some(2 * second)));
+    }
 }
