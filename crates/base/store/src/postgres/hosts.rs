@@ -111,7 +111,7 @@ pub(super) async fn encryption(options: Options) -> String {
 /// Makes a new connection and returns whether it is read-only; `None` if the statement gets no response in time. An unsupported
 /// server is an error.
 async fn probe(options: &Options) -> Result<Option<bool>, StoreError> {
-    let mut wire = tokio::time::timeout(TIMEOUT, Wire::connect(options))
+    let mut wire = tokio::time::timeout(TIMEOUT, Wire::connect(options, options.tls()?))
         .await
         .map_err(|_| PgError::timed_out())?
         .map_err(|error| PgError::of_driver(&error))?;

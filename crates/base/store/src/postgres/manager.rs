@@ -148,7 +148,7 @@ impl managed::Manager for Manager {
         let mut pause = FIRST_PAUSE;
         loop {
             let host = Arc::clone(&self.0.host.borrow());
-            match Wire::connect(&host).await.map(Box::new) {
+            match Wire::connect(&host, host.tls()?).await.map(Box::new) {
                 Ok(mut wire) => match self.set_up(&mut wire, &host).await {
                     Ok(()) => {
                         let now = self.0.clock.monotonic();

@@ -3,6 +3,8 @@
 use tokio_postgres::Config;
 use tokio_postgres_rustls::MakeRustlsConnect;
 
+use super::PgError;
+use super::tls::Certificates;
 use crate::{StoreConfig, StoreError};
 
 /// Everything that is needed to connect to one host.
@@ -11,14 +13,21 @@ pub(super) struct Options {
     /// The host with its port, or the directory of the socket.
     pub(super) name: String,
     pub(super) config: Config,
-    pub(super) tls: MakeRustlsConnect,
-    /// Whether `tls` checks the server's certificate.
+    pub(super) certificates: Certificates,
+    /// Whether the server's certificate is checked.
     pub(super) is_verified: bool,
     /// Whether statements stay prepared.
     pub(super) keeps_statements: bool,
 }
 
 impl Options {
+    /// Reads the certificates for a new connection, so that renewed files take effect without a restart.
+    pub(super) fn tls(&self) -> Result<MakeRustlsConnect, PgError> {
+        self.certificates
+            .connector(self.is_verified)
+            .map_err(|error| PgError::lost(error.to_string()))
+    }
+
     /// Adds our settings to those of the operator.
     pub(super) fn apply(&mut self, config: &StoreConfig) -> Result<(), StoreError> {
         let mut options = self.config.get_options().unwrap_or_default().to_owned();

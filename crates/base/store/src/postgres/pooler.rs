@@ -16,7 +16,7 @@ const IS_RENAMED: &str = "SELECT coalesce(bool_and(name LIKE 'PGBOUNCER%'), fals
 /// Asks a pooler whether it tracks prepared statements. Without a response it is assumed not to, which is safe.
 pub(super) async fn probe(options: Options, timeout: Duration) -> bool {
     let probe = async {
-        let mut wire = Wire::connect(&options).await.ok()?;
+        let mut wire = Wire::connect(&options, options.tls().ok()?).await.ok()?;
         tracks_statements(&mut wire).await.ok()
     };
     let tracks = matches!(tokio::time::timeout(timeout, probe).await, Ok(Some(true)));

@@ -36,6 +36,7 @@ pub(super) enum Kind {
     Begin,
     Commit,
     Rollback,
+    RollbackToSavepoint,
 }
 
 /// The identity of a prepared statement.

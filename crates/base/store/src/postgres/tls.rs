@@ -22,7 +22,7 @@ const SYSTEM_ROOTS: [&str; 4] = [
 ];
 
 /// The values of `sslrootcert`, `sslcert` and `sslkey`. Each is the path of a PEM file, or the content of one.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Certificates {
     pub(super) root: Option<String>,
     pub(super) client: Option<String>,

@@ -168,8 +168,8 @@ impl OwnSavepoint<'_> {
         } else {
             deferred.clear();
             let name = &self.name;
-            self.transaction
-                .defer_script(format!("ROLLBACK TO {name}; RELEASE {name}"));
+            let sql = format!("ROLLBACK TO {name}; RELEASE {name}");
+            deferred.push(Request::new(Kind::RollbackToSavepoint, sql).into());
         }
     }
 }

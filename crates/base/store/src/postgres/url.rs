@@ -177,6 +177,8 @@ fn options(parameters: &Parameters) -> Result<Options, StoreError> {
             key: get("sslkey", "PGSSLKEY"),
         },
     };
+    // At the start, an unusable file is an error of the configuration.
+    certificates.connector(is_verified)?;
     Ok(Options {
         name: if is_socket {
             host.to_owned()
@@ -184,7 +186,7 @@ fn options(parameters: &Parameters) -> Result<Options, StoreError> {
             format!("{host}:{port}")
         },
         config,
-        tls: certificates.connector(is_verified)?,
+        certificates,
         is_verified,
         keeps_statements: false,
     })

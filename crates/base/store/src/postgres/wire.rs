@@ -22,6 +22,7 @@ use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _};
 use tokio_postgres::error::Severity;
 use tokio_postgres::types::Type;
 use tokio_postgres::{AsyncMessage, Client, Error, Statement};
+use tokio_postgres_rustls::MakeRustlsConnect;
 
 use super::error::Cause;
 use super::options::Options;
@@ -72,8 +73,8 @@ struct Driver {
 }
 
 impl Wire {
-    pub(super) async fn connect(options: &Options) -> Result<Self, Error> {
-        let connect = options.config.connect(options.tls.clone());
+    pub(super) async fn connect(options: &Options, tls: MakeRustlsConnect) -> Result<Self, Error> {
+        let connect = options.config.connect(tls);
         let (client, mut connection) = connect.boxed().await?;
         Ok(Self {
             client: Arc::new(client),
@@ -180,9 +181,8 @@ impl Wire {
         self.transaction = match (std::mem::replace(&mut self.transaction, Idle), kind) {
             (Failed(first), Kind::Commit) => return Err(first),
             (_, Kind::Commit | Kind::Rollback) => Idle,
-            // In a failed transaction, only the rollback to a savepoint can succeed.
-            (_, Kind::Begin) | (Open | Failed(_), _) => Open,
-            (Idle, _) => Idle,
+            (_, Kind::Begin | Kind::RollbackToSavepoint) => Open,
+            (unchanged, _) => unchanged,
         };
         Ok(())
     }

@@ -9,6 +9,7 @@ mod migrations;
 mod objects;
 mod postgres;
 mod postgres_barrier;
+mod postgres_flights;
 mod postgres_hints;
 mod postgres_history;
 mod postgres_migrations;

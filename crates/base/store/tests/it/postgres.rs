@@ -2,7 +2,9 @@ use std::time::Duration;
 
 use stanchion_store::postgres::query;
 use stanchion_store::{Store, StoreConfig, StoreError, Tx, TxKind};
-use stanchion_testkit::{Database, Postgres, PostgresOptions, Proxy, assert_matches, eventually};
+use stanchion_testkit::{
+    Certificate, Database, Postgres, PostgresOptions, Proxy, assert_matches, eventually,
+};
 
 use crate::databases::{Guard, backend, migrated, open, postgres};
 
@@ -109,6 +111,24 @@ async fn the_connection_is_encrypted_and_the_server_verified() {
         let lines = config(query).check_encryption().await.unwrap();
         assert!(lines[0].contains(state), "{query}: {lines:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn each_new_connection_reads_the_certificate_files_again() {
+    let server = Postgres::start(PostgresOptions {
+        tls: true,
+        ..PostgresOptions::default()
+    })
+    .await;
+    let config = StoreConfig::new(server.url());
+    let postgres = stanchion_store::Postgres::open(&config, &stanchion_kernel::Clock::system())
+        .await
+        .unwrap();
+    let _first = postgres.acquire().await.unwrap();
+    std::fs::write(server.authority(), Certificate::for_loopback().authority).unwrap();
+    let error = postgres.acquire().await.unwrap_err().to_string();
+    assert!(error.contains("invalid peer certificate"), "{error}");
 }
 
 #[test]
