@@ -5,7 +5,7 @@ mod faults;
 mod shop;
 mod storm;
 
-use stanchion_testkit::{Postgres, Proxy, assert_contains, eventually};
+use stanchion_testkit::{PgBouncer, Postgres, Proxy, assert_contains, eventually};
 
 use self::faults::{ACQUIRE_TIMEOUT_MS, FaultPlan, Targets};
 use self::shop::{Shop, Stored};
@@ -28,9 +28,24 @@ const OPEN_CONNECTIONS: &str =
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgres() {
+    survive_kills_and_lost_connections(false).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and PgBouncer"]
+async fn slow_acknowledged_reservations_survive_kills_and_lost_connections_through_a_pooler() {
+    survive_kills_and_lost_connections(true).await;
+}
+
+async fn survive_kills_and_lost_connections(is_pooled: bool) {
     let faults = FaultPlan::new();
     let postgres = Postgres::start_durable().await;
-    let proxies = [(); 2].map(|()| Proxy::start(("127.0.0.1", postgres.port())));
+    let mut port = postgres.port();
+    let mut pooler = None;
+    if is_pooled {
+        port = pooler.insert(PgBouncer::start(&postgres, 8).await).port();
+    }
+    let proxies = [(); 2].map(|()| Proxy::start(("127.0.0.1", port)));
     let site = Site::new();
     let process = || stanchion(site.path()).on_database(postgres.url());
     succeed(process().arg("migrate")).await;
@@ -40,6 +55,7 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
         let through = postgres.url().replace(&postgres_port, &proxy_port);
         stanchion(site.path())
             .on_database(through)
+            .envs(is_pooled.then_some(("STANCHION_DATABASE__POOLER", "transaction")))
             .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", ACQUIRE_TIMEOUT_MS)
             .serving()
     };
@@ -55,6 +71,7 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
             faults.inject(number, &targets)
         })
         .await;
+    drop(pooler);
     eventually("all connections are closed", DEADLINE, || async {
         postgres.psql(OPEN_CONNECTIONS).await.trim() == "0"
     })

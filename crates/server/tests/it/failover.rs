@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 use futures_util::{StreamExt as _, stream};
 use reqwest::{Body, Method, RequestBuilder};
 use serde_json::{Value, json};
-use stanchion_testkit::{PostgresPair, TempDir, assert_contains, eventually};
+use stanchion_testkit::{PgBouncer, PostgresPair, Proxy, TempDir, assert_contains, eventually};
 use tokio_util::sync::CancellationToken;
 
 use crate::events::shop::{Webhook, configured};
@@ -17,6 +17,8 @@ const TENT: &str = "/v1/products/product-tent";
 struct Shop {
     server: Server,
     pair: PostgresPair,
+    /// The pooler, and the address at which it expects the primary.
+    pooler: Option<(PgBouncer, Proxy)>,
     hook: Webhook,
     directory: TempDir,
     /// Products whose events wait for a paused webhook.
@@ -49,13 +51,26 @@ async fn with_retries(request: RequestBuilder) -> Option<Value> {
 }
 
 impl Shop {
-    async fn start() -> Self {
+    async fn start(is_pooled: bool) -> Self {
         let pair = PostgresPair::synchronous().await;
         let hook = Webhook::start().await;
         let directory = TempDir::new().expect("a directory");
-        let process = configured(&directory, &hook.section("shop", "product.*"))
+        let mut process = configured(&directory, &hook.section("shop", "product.*"))
             .migrating(pair.url())
             .env("STANCHION_STOCK__DEADLINE_MS", "5000");
+        let mut pooler = None;
+        if is_pooled {
+            let primary = Proxy::start(("127.0.0.1", pair.primary.port()));
+            let bouncer = PgBouncer::in_front_of(primary.addr().port(), 8).await;
+            process = process
+                .on_database(format!(
+                    "postgres://postgres@127.0.0.1:{}/postgres",
+                    bouncer.port()
+                ))
+                .env("STANCHION_DATABASE__POOLER", "transaction")
+                .env("STANCHION_DATABASE__DIRECT_URL", pair.url());
+            pooler = Some((bouncer, primary));
+        }
         let server = Server::with_key(process.serving()).await;
         hook.event("product.created", &server.product("TENT").await)
             .await;
@@ -69,6 +84,7 @@ impl Shop {
         let shop = Self {
             server,
             pair,
+            pooler,
             hook,
             directory,
             waiting,
@@ -77,6 +93,13 @@ impl Shop {
         };
         shop.write_until_healthy().await;
         shop
+    }
+
+    async fn switch_over(&self) {
+        self.pair.switch_over().await;
+        if let Some((_, primary)) = &self.pooler {
+            primary.redirect(self.pair.standby.port());
+        }
     }
 
     /// Makes a write of each kind, and returns whether all were acknowledged.
@@ -189,14 +212,11 @@ impl Shop {
     }
 }
 
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn a_switchover_under_load_goes_unnoticed() {
-    let shop = Shop::start().await;
+async fn a_switchover_under_load_goes_unnoticed(shop: Shop) {
     let [cursor, etag] = shop.cursor_and_etag().await;
     let is_promoted = Cell::new(false);
     let switchover = async {
-        shop.pair.switch_over().await;
+        shop.switch_over().await;
         is_promoted.set(true);
     };
     let load = async {
@@ -216,10 +236,7 @@ async fn a_switchover_under_load_goes_unnoticed() {
     assert_eq!(log.matches("built the search index").count(), 1, "{log}");
 }
 
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn no_retry_is_acknowledged_without_the_standby() {
-    let shop = Shop::start().await;
+async fn no_retry_is_acknowledged_without_the_standby(shop: Shop) {
     let cart = shop.reserve("cart").await.expect("a reservation");
     let told = shop.told.borrow().clone();
     let [cursor, etag] = shop.cursor_and_etag().await;
@@ -239,16 +256,13 @@ async fn no_retry_is_acknowledged_without_the_standby() {
         () = clients => {}
     }
     assert_eq!(*shop.told.borrow(), told);
-    shop.pair.switch_over().await;
+    shop.switch_over().await;
     shop.check().await;
     shop.hook.event("feed.gap", "feed").await;
     assert_eq!([status(cursor).await, status(etag).await], [410, 412]);
 }
 
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn no_canceled_commit_is_acknowledged() {
-    let shop = Shop::start().await;
+async fn no_canceled_commit_is_acknowledged(shop: Shop) {
     let server = &shop.server;
     let key = json!({"name": "leaked", "scopes": ["catalog:read"]});
     let key = server.post("/v1/keys", key).await;
@@ -269,10 +283,7 @@ async fn no_canceled_commit_is_acknowledged() {
     shop.while_canceling_commits(Box::pin(clients)).await;
 }
 
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn the_summary_of_a_stream_waits_for_the_standby() {
-    let shop = Shop::start().await;
+async fn the_summary_of_a_stream_waits_for_the_standby(shop: Shop) {
     let end = CancellationToken::new();
     let mut responses = Vec::new();
     for path in ["/v1/catalog/import", "/v1/stock-counts"] {
@@ -295,4 +306,30 @@ async fn the_summary_of_a_stream_waits_for_the_standby() {
         }
     };
     shop.while_canceling_commits(clients).await;
+}
+
+macro_rules! with_and_without_a_pooler {
+    ($($name:ident)*) => {
+        mod directly {
+            $(#[tokio::test]
+            #[ignore = "needs PostgreSQL"]
+            async fn $name() {
+                super::$name(super::Shop::start(false).await).await;
+            })*
+        }
+        mod through_a_pooler {
+            $(#[tokio::test]
+            #[ignore = "needs PostgreSQL and PgBouncer"]
+            async fn $name() {
+                super::$name(super::Shop::start(true).await).await;
+            })*
+        }
+    };
+}
+
+with_and_without_a_pooler! {
+    a_switchover_under_load_goes_unnoticed
+    no_retry_is_acknowledged_without_the_standby
+    no_canceled_commit_is_acknowledged
+    the_summary_of_a_stream_waits_for_the_standby
 }

@@ -3,13 +3,14 @@
 use std::path::Path;
 
 use rusqlite::Connection;
-use stanchion_testkit::{Database, Postgres, Process, TempDir};
+use stanchion_testkit::{Database, PgBouncer, Postgres, Process, TempDir};
 
 use crate::process::{Arguments as _, fail, stanchion, succeed};
 
 /// A working directory with a database. Both are deleted on drop.
 pub(crate) struct Site {
     directory: TempDir,
+    pooler: Option<PgBouncer>,
     postgres: Option<Database>,
 }
 
@@ -18,6 +19,7 @@ impl Site {
     pub(crate) fn new() -> Self {
         Self {
             directory: TempDir::new().expect("a directory"),
+            pooler: None,
             postgres: None,
         }
     }
@@ -28,6 +30,12 @@ impl Site {
             postgres: Some(Postgres::shared().await.empty_database().await),
             ..Self::new()
         }
+    }
+
+    /// Makes further commands reach PostgreSQL through a pooler with few connections.
+    pub(crate) async fn behind_a_pooler(mut self) -> Self {
+        self.pooler = Some(PgBouncer::start(Postgres::shared().await, 4).await);
+        self
     }
 
     /// Creates the tables.
@@ -81,9 +89,12 @@ impl Site {
     /// Returns the binary with these arguments.
     pub(crate) fn command(&self, arguments: &[&str]) -> Process {
         let process = stanchion(self.path()).args(arguments);
-        match &self.postgres {
-            Some(database) => process.on_database(database.url()),
-            None => process,
+        match (&self.postgres, &self.pooler) {
+            (Some(database), Some(pooler)) => process
+                .on_database(pooler.url(database.url()))
+                .env("STANCHION_DATABASE__POOLER", "transaction"),
+            (Some(database), None) => process.on_database(database.url()),
+            (None, _) => process,
         }
     }
 

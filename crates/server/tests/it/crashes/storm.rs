@@ -168,3 +168,10 @@ async fn the_ledger_of_the_clients_matches_after_a_storm_on_sqlite() {
 async fn the_ledger_of_the_clients_matches_after_a_storm_on_postgres() {
     run(Site::on_postgres().await.migrated().await).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and PgBouncer"]
+async fn the_ledger_of_the_clients_matches_after_a_storm_through_a_pooler() {
+    let site = Site::on_postgres().await.migrated().await;
+    run(site.behind_a_pooler().await).await;
+}
