@@ -35,6 +35,8 @@ struct Lab {
 enum Benchmark {
     /// Measure carts, checkouts and edits beside plain SQL, and a mixed day of a shop.
     Shop(benchmarks::shop::Options),
+    /// Compare this version with the previous release, across a network, behind a pooler and on one machine.
+    Releases(benchmarks::shop::releases::Options),
     /// Run the shop day for an hour on both databases, and check that nothing but the data grows.
     Soak(benchmarks::soak::Options),
     /// Compare the locking strategies of the stock.
@@ -65,6 +67,7 @@ async fn main() -> anyhow::Result<()> {
     stanchion_testkit::allow_servers();
     match Lab::parse().benchmark {
         Benchmark::Shop(options) => benchmarks::shop::run(&options).await,
+        Benchmark::Releases(options) => benchmarks::shop::releases::run(&options).await,
         Benchmark::Soak(options) => benchmarks::soak::run(&options).await,
         Benchmark::Stock(options) => benchmarks::stock::run(&options).await,
         Benchmark::Jobs(options) => benchmarks::jobs::run(&options).await,

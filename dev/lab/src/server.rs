@@ -42,7 +42,14 @@ impl Binary {
     /// Builds the binary as for a release, with all features. `LAB_SERVER_BINARY` names a binary to use instead.
     pub(crate) fn build() -> anyhow::Result<Self> {
         let arguments = ["--package", "stanchion", "--features", "full"];
-        let path = executable("LAB_SERVER_BINARY", "stanchion", &arguments)?;
+        Self::at(&executable("LAB_SERVER_BINARY", "stanchion", &arguments)?)
+    }
+
+    /// Uses an existing binary.
+    pub(crate) fn at(path: &Path) -> anyhow::Result<Self> {
+        let path = path
+            .canonicalize()
+            .with_context(|| format!("cannot find {}", path.display()))?;
         let images = Arc::new(TempDir::new()?);
         Ok(Self {
             path,

@@ -5,6 +5,7 @@ mod expiry;
 mod journeys;
 mod network;
 mod relay;
+pub(crate) mod releases;
 
 use std::fmt::Write as _;
 use std::path::PathBuf;
@@ -133,7 +134,7 @@ struct Product {
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let bench = Bench::new(&options.workload, &[]).await?;
+    let bench = Bench::new(Binary::build()?, &options.workload, &[]).await?;
     let variants = bench.data.variants()?;
     let report = &mut Report::new(&format!("Everyday work with {variants} variants"));
     for database in Database::ALL {
@@ -172,12 +173,13 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
 
 impl Bench {
     pub(super) async fn new(
+        binary: Binary,
         workload: &Workload,
         settings: &'static [(&'static str, &'static str)],
     ) -> anyhow::Result<Self> {
         let directory = tempfile::tempdir()?;
         Ok(Self {
-            binary: Binary::build()?,
+            binary,
             postgres: Postgres::start_durable().await,
             data: Data::new(
                 workload.catalog.as_deref(),
@@ -224,7 +226,7 @@ impl Bench {
             reader: self.binary.create_key(&url, "catalog:read").await?,
             on_sale: Vec::new(),
         };
-        let (indexed, ()) = timed(shop.add_server(&url)).await?;
+        let (indexed, ()) = timed(shop.add_server(&url, &[])).await?;
         let what = format!("{title}: first start until searches succeed");
         report.note(&what, format!("{indexed:.1} s"), String::new());
         shop.add_stock().await?;
@@ -247,13 +249,13 @@ impl Shop<'_> {
     }
 
     /// Starts a server that reaches the shop's database at `url`.
-    async fn add_server(&mut self, url: &str) -> anyhow::Result<()> {
+    async fn add_server(&mut self, url: &str, settings: &[(&str, &str)]) -> anyhow::Result<()> {
         let index = self.search_directory(self.servers.len());
         let variables = [
             ("STANCHION_DATABASE__URL", url),
             ("STANCHION_SEARCH__DIRECTORY", &index.to_string_lossy()),
         ];
-        let variables = [&variables, self.bench.settings].concat();
+        let variables = [&variables, self.bench.settings, settings].concat();
         let binary = &self.bench.binary;
         let server = binary
             .serve_with(&self.storage.url, &[], &variables)

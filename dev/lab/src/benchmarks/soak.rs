@@ -16,6 +16,7 @@ use crate::database::Database;
 use crate::figure::{self, Line, Panel, Scale};
 use crate::load::number;
 use crate::report::Report;
+use crate::server::Binary;
 use crate::summary::median;
 
 const SAMPLES: u32 = 60;
@@ -94,7 +95,7 @@ const SERIES: [Series; 6] = [
 ];
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let bench = Bench::new(&options.workload, SETTINGS).await?;
+    let bench = Bench::new(Binary::build()?, &options.workload, SETTINGS).await?;
     let report = &mut Report::new("Soak test");
     let mut shops = Vec::new();
     for (index, database) in Database::ALL.into_iter().enumerate() {

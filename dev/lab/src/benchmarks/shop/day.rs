@@ -53,6 +53,10 @@ pub(crate) struct Outcome {
 }
 
 impl Outcome {
+    pub(super) fn is_fast(&self) -> bool {
+        self.failures == 0 && self.slowest_p99_ms() < MAX_P99_MS
+    }
+
     pub(crate) fn slowest_p99_ms(&self) -> f64 {
         self.p99.iter().map(|(_, ms)| *ms).fold(0.0, f64::max)
     }
@@ -91,7 +95,7 @@ impl<'a> Day<'a> {
         let mut beside = String::new();
         while misses < 2 {
             let outcome = self.run(rate, seconds).await?;
-            let is_fast = outcome.failures == 0 && outcome.slowest_p99_ms() < MAX_P99_MS;
+            let is_fast = outcome.is_fast();
             if is_fast || best.is_none() {
                 let p99 = outcome.p99.map(|(name, ms)| format!("{name} {ms:.0}"));
                 beside = format!("p99 in ms: {}", p99.join(", "));

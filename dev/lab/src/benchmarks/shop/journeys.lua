@@ -57,6 +57,11 @@ function order()
    end
 end
 
+function availability()
+   local function sku() return "sku=" .. variants[math.random(#variants)][2] end
+   request = function() return wrk.format("GET", "/v1/availability?" .. sku() .. "&" .. sku() .. "&" .. sku()) end
+end
+
 function reprice()
    wrk.headers["If-Match"] = "*"
    request = function()

@@ -9,7 +9,7 @@ use crate::report::Report;
 use crate::summary::{Summary, median, ratio};
 
 pub(super) const CONNECTIONS: u32 = 64;
-const SQL_CLIENTS: u32 = 16;
+pub(super) const SQL_CLIENTS: u32 = 16;
 pub(super) const ROUNDS: usize = 3;
 /// Locations besides `default`.
 const LOCATIONS: [&str; 3] = ["berlin", "paris", "rome"];
@@ -31,7 +31,7 @@ enum Baseline {
     CreateProduct,
 }
 
-const CART_SQL: &str = include_str!("cart.sql");
+pub(super) const CART_SQL: &str = include_str!("cart.sql");
 const ORDER_SQL: &str = concat!(include_str!("cart.sql"), include_str!("order.sql"));
 const PRODUCT_SQL: &str = include_str!("product.sql");
 

@@ -15,30 +15,38 @@ use crate::summary::{Summary, median, ratio};
 const TITLE: &str = "PostgreSQL across a network";
 const FLEETS: [&str; 3] = ["one server", "two servers", "three servers"];
 
-/// What the clients buy, and how many of them there are.
-struct Traffic {
-    name: &'static str,
-    /// Number of SKUs that the carts choose from.
-    skus: usize,
-    /// Whether each server has [`CONNECTIONS`] of its own. Otherwise the servers divide them.
-    grows_with_servers: bool,
+/// What the clients do, and how many of them there are.
+#[derive(Clone, Copy)]
+pub(super) struct Traffic {
+    pub name: &'static str,
+    /// Name of its function in `journeys.lua`.
+    pub function: &'static str,
+    /// Number of SKUs that the clients choose from.
+    pub skus: usize,
+    pub connections: u32,
+    /// Whether each server has that many connections. Otherwise the servers divide them.
+    pub grows_with_servers: bool,
 }
 
+pub(super) const CARTS: Traffic = Traffic {
+    name: "a cart of 3 SKUs",
+    function: "cart",
+    skus: ON_SALE,
+    connections: CONNECTIONS,
+    grows_with_servers: false,
+};
+pub(super) const BESTSELLERS: Traffic = Traffic {
+    name: "a cart of 3 of 30 bestsellers",
+    skus: 30,
+    ..CARTS
+};
 const TRAFFIC: [Traffic; 3] = [
-    Traffic {
-        name: "a cart of 3 SKUs",
-        skus: ON_SALE,
-        grows_with_servers: false,
-    },
-    Traffic {
-        name: "a cart of 3 of 30 bestsellers",
-        skus: 30,
-        grows_with_servers: false,
-    },
+    CARTS,
+    BESTSELLERS,
     Traffic {
         name: "a cart of 3 of 30 bestsellers, 64 clients per server",
-        skus: 30,
         grows_with_servers: true,
+        ..BESTSELLERS
     },
 ];
 
@@ -46,7 +54,7 @@ pub(super) async fn day(shop: &mut Shop<'_>, report: &mut Report) -> anyhow::Res
     shop.stop_servers().await;
     let url = distant_url(shop, report)?;
     for fleet in FLEETS {
-        shop.add_server(&url).await?;
+        shop.add_server(&url, &[]).await?;
         cpu::settle();
         Day::new(shop)?
             .highest_rate(&format!("{TITLE}, {fleet}"), report)
@@ -59,7 +67,7 @@ pub(super) async fn carts(shop: &mut Shop<'_>, report: &mut Report) -> anyhow::R
     shop.stop_servers().await;
     let url = distant_url(shop, report)?;
     for _ in FLEETS {
-        shop.add_server(&url).await?;
+        shop.add_server(&url, &[]).await?;
     }
     for traffic in &TRAFFIC {
         compare_fleets(shop, traffic, report)?;
@@ -98,7 +106,7 @@ fn compare_fleets(shop: &Shop<'_>, traffic: &Traffic, report: &mut Report) -> an
 }
 
 /// Starts a proxy, reports the delay that it really adds, and returns the database's URL through it.
-fn distant_url(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<String> {
+pub(super) fn distant_url(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<String> {
     let direct = &shop.storage.url;
     let port = shop.bench.postgres.port();
     let distant = direct.replace(&format!(":{port}/"), &format!(":{}/", relay::start(port)?));
@@ -115,21 +123,21 @@ fn distant_url(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<String> {
 async fn reconnect_directly(shop: &mut Shop<'_>) -> anyhow::Result<()> {
     shop.stop_servers().await;
     let url = shop.storage.url.clone();
-    shop.add_server(&url).await
+    shop.add_server(&url, &[]).await
 }
 
-/// The results of one fleet in each round. CPU times are per cart.
+/// The results of one fleet in each round. CPU times are per request.
 #[derive(Default)]
-struct Rounds {
-    rates: Vec<f64>,
+pub(super) struct Rounds {
+    pub rates: Vec<f64>,
     p99_ms: Vec<f64>,
     servers_us: Vec<f64>,
     postgres_us: Vec<f64>,
-    errors: u64,
+    pub errors: u64,
 }
 
 impl Rounds {
-    fn measure(
+    pub(super) fn measure(
         &mut self,
         shop: &Shop<'_>,
         servers: &[Server],
@@ -141,11 +149,11 @@ impl Rounds {
         let servers_before = in_servers();
         let postgres_before = cpu::of_family(postgres);
         let loads = load_all(shop, servers, traffic, shop.bench.seconds)?;
-        let carts: f64 = loads.iter().map(|load| load.requests).sum();
+        let requests: f64 = loads.iter().map(|load| load.requests).sum();
         self.servers_us
-            .push((in_servers() - servers_before) * 1e6 / carts);
+            .push((in_servers() - servers_before) * 1e6 / requests);
         self.postgres_us
-            .push((cpu::of_family(postgres) - postgres_before) * 1e6 / carts);
+            .push((cpu::of_family(postgres) - postgres_before) * 1e6 / requests);
         self.rates
             .push(loads.iter().map(Load::successes_per_second).sum());
         self.p99_ms
@@ -154,7 +162,7 @@ impl Rounds {
         Ok(())
     }
 
-    fn cpu_us(&self) -> f64 {
+    pub(super) fn cpu_us(&self) -> f64 {
         median(&self.servers_us) + median(&self.postgres_us)
     }
 
@@ -170,19 +178,19 @@ impl Rounds {
     }
 }
 
-/// Sends carts to all of these servers at once.
-fn load_all(
+/// Sends the traffic to all of these servers at once.
+pub(super) fn load_all(
     shop: &Shop<'_>,
     servers: &[Server],
     traffic: &Traffic,
     seconds: u32,
 ) -> anyhow::Result<Vec<Load>> {
     let variants = shop.on_sale.get(..traffic.skus).unwrap_or(&shop.on_sale);
-    let script = journeys::script(variants, "cart")?;
+    let script = journeys::script(variants, traffic.function)?;
     let connections = if traffic.grows_with_servers {
-        CONNECTIONS
+        traffic.connections
     } else {
-        CONNECTIONS / u32::try_from(servers.len())?
+        traffic.connections / u32::try_from(servers.len())?
     };
     std::thread::scope(|scope| {
         let mut clients = Vec::new();
