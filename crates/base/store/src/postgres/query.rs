@@ -72,7 +72,8 @@ impl<T> PgQuery<T> {
         self
     }
 
-    /// Makes an `INSERT`, `UPDATE` or `DELETE` fail with `error` unless it changes exactly this many rows.
+    /// Makes an `INSERT`, `UPDATE` or `DELETE` fail with `error` unless it changes exactly this many rows. A statement that starts with
+    /// `SELECT` must find as many, and returns none of them.
     ///
     /// The server does the check, because the `COMMIT` of the same flight has run by the time that we see a count. The statement must
     /// have no `RETURNING`, and all its values must be bound before this call.

@@ -100,11 +100,16 @@ impl Request {
     /// Returns the text for the server.
     pub(super) fn sql(&self) -> Cow<'_, str> {
         let sql = &self.signature.sql;
+        let returning = if sql.starts_with("SELECT") {
+            ""
+        } else {
+            "RETURNING 1"
+        };
         match self.signature.expected_rows {
             None => Cow::Borrowed(sql),
             // Plain SQL has no `RAISE`. A failing cast serves as well as a function, and needs neither a migration nor a grant.
             Some(expected) => Cow::Owned(format!(
-                "WITH changed AS (\n{sql}\nRETURNING 1)\n\
+                "WITH changed AS (\n{sql}\n{returning})\n\
                  SELECT ('{WRONG_ROW_COUNT}' || count(*))::integer FROM changed HAVING count(*) <> ${expected}"
             )),
         }
