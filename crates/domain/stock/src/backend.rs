@@ -4,14 +4,14 @@
 pub(crate) mod plans;
 pub(crate) mod postgres;
 pub(crate) mod sqlite;
-mod sticky_connection;
 pub(crate) mod stored;
 
 use std::fmt;
 
 use async_trait::async_trait;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{StoreError, Transaction};
+use stanchion_store::postgres::PgQuery;
+use stanchion_store::{StoreError, Transaction, Tx};
 
 use crate::audit::{Breach, Finding};
 use crate::command::Batch;
@@ -19,7 +19,6 @@ use crate::decide::{Plan, View};
 use crate::model::{FormerSku, LedgerEntry, MovementKind, Outcome, Reservation, StockRow};
 
 pub use crate::decide::Known;
-pub use sticky_connection::StickyConnection;
 
 /// A database for the ledger.
 ///
@@ -51,22 +50,25 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         batch: Batch,
     ) -> Result<Vec<Outcome>, StoreError>;
 
-    /// Decides a batch in a transaction of its own. The connection may be kept for the next batch.
-    async fn decide_next(
+    /// Decides a batch for [`Stock::change_behind`](crate::Stock::change_behind).
+    #[doc(hidden)]
+    async fn decide_behind(
         &self,
-        _connection: &mut StickyConnection,
-        batch: Batch,
-    ) -> Result<Vec<Outcome>, StoreError> {
-        self.decide(None, batch).await
+        _tx: &mut Tx,
+        _lock: PgQuery,
+        _batch: Batch,
+    ) -> Result<Option<Vec<Outcome>>, StoreError> {
+        Err(StoreError::Config("this call needs PostgreSQL".to_owned()))
+    }
+
+    /// Whether two transactions can write different rows at the same time. A busy queue then decides two batches at once.
+    fn has_concurrent_writers(&self) -> bool {
+        false
     }
 
     /// Reserves the single line of a batch with one conditional statement, if it is counted, has units only at the default location, and
     /// stays above the low-stock threshold. `None` means that nothing was changed, and that [`StockStore::decide`] has to decide the batch.
-    async fn take(
-        &self,
-        _connection: &mut StickyConnection,
-        _batch: &Batch,
-    ) -> Result<Option<Reservation>, StoreError> {
+    async fn take(&self, _batch: &Batch) -> Result<Option<Reservation>, StoreError> {
         Ok(None)
     }
 

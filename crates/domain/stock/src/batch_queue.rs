@@ -2,13 +2,13 @@
 //!
 //! The queue itself has no clock, tasks or locks.
 
-use std::collections::VecDeque;
+use std::collections::{HashSet, VecDeque};
 use std::time::Duration;
 
-/// Number of commands, in a batch or waiting for one, from which a queue counts as busy.
+/// Number of waiting commands from which a queue counts as busy.
 pub(crate) const BUSY: usize = 8;
 
-/// A bounded queue with at most one batch in progress.
+/// A bounded queue whose batches a single worker removes.
 ///
 /// An item that is offered to an idle queue starts at once. Nothing waits for a batch to fill up.
 #[derive(Debug)]
@@ -99,6 +99,46 @@ impl<T> BatchQueue<T> {
             }
         }
         Some(Next { batch, late })
+    }
+
+    /// Removes a batch that can run beside one with the SKUs `in_use`, if it has at least [`BUSY`] items. No item overtakes an earlier one
+    /// with which it shares a SKU.
+    pub(crate) fn next_beside(
+        &mut self,
+        now: Duration,
+        in_use: &HashSet<String>,
+        skus_of: impl Fn(&T) -> Vec<&str>,
+    ) -> Option<Vec<T>> {
+        let mut awaited = HashSet::new();
+        let mut chosen = Vec::new();
+        let mut room = self.bounds.batch_lines;
+        for (index, waiting) in self.waiting.iter().enumerate() {
+            if waiting.lines > room {
+                break;
+            }
+            let skus = skus_of(&waiting.item);
+            if skus
+                .iter()
+                .any(|sku| in_use.contains(*sku) || awaited.contains(sku))
+            {
+                awaited.extend(skus);
+            } else if waiting.until > now {
+                room -= waiting.lines;
+                chosen.push(index);
+            }
+        }
+        if chosen.len() < BUSY {
+            return None;
+        }
+        let mut batch = Vec::new();
+        for (index, waiting) in std::mem::take(&mut self.waiting).into_iter().enumerate() {
+            if chosen.binary_search(&index).is_ok() {
+                batch.push(waiting.item);
+            } else {
+                self.waiting.push_back(waiting);
+            }
+        }
+        Some(batch)
     }
 
     /// Removes the items whose deadline has passed, while a batch is in progress.

@@ -5,11 +5,10 @@ use stanchion_store::{Store, StoreError};
 
 use crate::model::FormerSku;
 
-/// Finds the present names of SKUs: a list of them on PostgreSQL, and one on SQLite.
+/// Finds the present names of a SKU.
 pub(crate) const PRESENT: &str =
     "SELECT sku, epoch, last_version, present_sku, present_epoch FROM stanchion_stock.former_skus
-    WHERE sku = ANY ($1::text[]) --? postgres
-    WHERE sku = $1 --? !postgres";
+    WHERE sku = $1";
 /// Lists the former SKUs of the product that has a SKU now, the latest first.
 pub(crate) const FORMER: &str = "SELECT f.sku, f.epoch, f.last_version, f.present_sku, f.present_epoch
     FROM stanchion_stock.stock AS s JOIN stanchion_stock.former_skus AS f ON f.present_sku = s.sku AND f.present_epoch = s.epoch

@@ -25,6 +25,8 @@ mod sweep;
 mod threshold;
 
 pub use audit::{Breach, Finding};
+#[doc(hidden)]
+pub use backend::postgres::flight;
 pub use builder::StockBuilder;
 pub use config::{StockConfig, UncountedSkus};
 pub use decide::{RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};

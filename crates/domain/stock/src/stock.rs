@@ -3,7 +3,8 @@ use std::sync::Arc;
 use stanchion_kernel::calls::{self, CallKind};
 use stanchion_kernel::{Author, Clock, Entropy, Ids, Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
-use stanchion_store::{Backend, Migration, Migrations, Store, StoreError, Transaction};
+use stanchion_store::postgres::PgQuery;
+use stanchion_store::{Backend, Migration, Migrations, Store, StoreError, Transaction, Tx};
 
 mod counts;
 mod identity;
@@ -12,9 +13,9 @@ mod replay;
 mod steps;
 mod upkeep;
 
+use crate::backend::StockStore;
 use crate::backend::postgres::PostgresLedger;
 use crate::backend::sqlite::SqliteLedger;
-use crate::backend::{StickyConnection, StockStore};
 use crate::command::{Action, Command, IMPLICIT_ROUTE, Step};
 use crate::config::StockConfig;
 use crate::decide::decide;
@@ -30,6 +31,7 @@ use crate::strategy::{Strategy, atomic, optimistic, pessimistic};
 
 pub use counts::{COUNT_CHUNK, Counted};
 pub use lists::{Page, ReservationCursor, ReservationFilter};
+pub(crate) use replay::outcome_of;
 
 /// The tables of this crate. They need the tables of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -75,6 +77,8 @@ pub struct Stock {
     queue: Arc<Queue>,
     strategy: Strategy,
     author: Option<Arc<Author>>,
+    /// A reservation that the caller has just read.
+    seen: Option<Arc<Reservation>>,
 }
 
 impl Stock {
@@ -117,6 +121,7 @@ impl Stock {
             queue,
             strategy,
             author: None,
+            seen: None,
         }
     }
 
@@ -134,6 +139,16 @@ impl Stock {
     pub fn with_author(&self, author: Author) -> Self {
         Self {
             author: Some(Arc::new(author)),
+            ..self.clone()
+        }
+    }
+
+    /// The same stock for one request that has just read this reservation, so that a step need not read it again to learn its rows.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_seen(&self, reservation: Reservation) -> Self {
+        Self {
+            seen: Some(Arc::new(reservation)),
             ..self.clone()
         }
     }
@@ -273,6 +288,34 @@ impl Stock {
         row(self.decide(Action::Configure(configure), key, tx).await?)
     }
 
+    /// Adjusts, transfers or configures on PostgreSQL, if the caller's statement `lock` finds a row. That statement leads the flight of the
+    /// stock's own locks, and the writes travel with the commit of `tx`, so the whole transaction takes two round trips.
+    ///
+    /// The result holds only if that commit succeeds. After a conflict or a duplicate, repeat the transaction.
+    ///
+    /// # Errors
+    /// As for [`Stock::adjust`].
+    #[doc(hidden)]
+    pub async fn change_behind(
+        &self,
+        tx: &mut Tx,
+        lock: PgQuery,
+        action: Action,
+        key: IdempotencyKey,
+    ) -> Result<Option<StockRow>, StockError> {
+        match &action {
+            Action::Adjust(adjust) => adjust.check()?,
+            Action::Transfer(transfer) => transfer.check()?,
+            Action::Configure(configure) => configure.check()?,
+            _ => return Err(StoreError::Config("not a change of one SKU".to_owned()).into()),
+        }
+        check_key(Some(&key))?;
+        let mut batch = self.engine.batch([self.command(action, Some(key))]);
+        batch.is_retry = true;
+        let outcomes = self.engine.backend.decide_behind(tx, lock, batch).await?;
+        outcomes.map(|outcomes| row(only(outcomes)?)).transpose()
+    }
+
     /// Reads the stock of a SKU; `None` if it never had any.
     ///
     /// # Errors
@@ -398,10 +441,7 @@ impl Stock {
         match self.strategy {
             Strategy::Optimistic => optimistic::run(engine, engine.batch([command])).await,
             Strategy::Pessimistic => pessimistic::run(engine, engine.batch([command])).await,
-            Strategy::Atomic => {
-                let connection = &mut StickyConnection::default();
-                atomic::run(engine, connection, engine.batch([command]), engine.until()).await
-            }
+            Strategy::Atomic => atomic::run(engine, engine.batch([command]), engine.until()).await,
             Strategy::Batched => batched::run(engine, &self.queue, command).await,
         }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::{Clock, Uuid};
-use stanchion_stock::backend::{DueSearch, RowLock, StickyConnection, StockStore};
+use stanchion_stock::backend::{DueSearch, RowLock, StockStore};
 use stanchion_stock::command::{Action, Batch};
 use stanchion_stock::decide::{Plan, View};
 use stanchion_stock::{Finding, Outcome, Reservation, State, StockRow};
@@ -293,11 +293,7 @@ impl StockStore for SimStore {
         self.alive(self.settle(&batch)).await
     }
 
-    async fn take(
-        &self,
-        _connection: &mut StickyConnection,
-        batch: &Batch,
-    ) -> Result<Option<Reservation>, StoreError> {
+    async fn take(&self, batch: &Batch) -> Result<Option<Reservation>, StoreError> {
         self.alive(self.take_one(batch)).await
     }
 

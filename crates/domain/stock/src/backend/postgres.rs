@@ -1,22 +1,37 @@
+//! The ledger on PostgreSQL. A decision takes two flights, so its rows stay locked for one round trip:
+//!
+//! ```text
+//! BEGIN · lock the rows · lock the reservations · read the idempotency keys
+//!     decide, without I/O
+//! write the rows, reservations, movements and outcomes · append to the feed · COMMIT
+//! ```
+
+pub mod flight;
 mod read;
 mod take;
 #[cfg(test)]
 mod tests;
+mod view;
 mod write;
 
 use async_trait::async_trait;
-use sqlx::{Connection as _, PgConnection};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{Barrier, Postgres, Reserved, SharedReads, Store, StoreError, Transaction};
+use stanchion_store::postgres::{
+    Flight, InTransaction, PgQuery, PgTransaction, query, query_as, query_scalar, script,
+};
+use stanchion_store::{
+    Barrier, Postgres, Reserved, SharedReads, Store, StoreError, Transaction, Tx,
+};
 
-use super::{DueSearch, ReservationScan, RowLock, StickyConnection, StockStore, finding};
+use super::{DueSearch, ReservationScan, RowLock, StockStore, finding};
 use crate::audit::Finding;
-use crate::batch_queue::BUSY;
 use crate::command::Batch;
 use crate::config::StockConfig;
 use crate::decide::{Known, Plan, View, decide};
 use crate::former_skus;
 use crate::model::{FormerSku, LedgerEntry, Outcome, Reservation, StockRow};
+use take::Shortcut;
+use view::ViewReader;
 
 const PRUNE: &str = include_str!("postgres/prune.sql");
 const UNBOUNDED: &str = "SET LOCAL statement_timeout = 0; SET LOCAL enable_seqscan = on";
@@ -34,8 +49,8 @@ pub(crate) struct PostgresLedger {
     postgres: Postgres,
     /// The same database for the statements of a sale.
     sales: Postgres,
-    /// The application's query for uncounted SKUs.
-    uncounted: Option<&'static str>,
+    views: ViewReader,
+    shortcut: Shortcut,
     /// Reads of single reservations, with which each of their steps begins.
     reservations: SharedReads<Uuid, Option<Reservation>, StoreError>,
 }
@@ -45,62 +60,136 @@ impl PostgresLedger {
         let sales = postgres.reserved(Reserved::Sales);
         let shared = sales.clone();
         let read = move |ids| reservations_by_id(shared.clone(), ids);
+        let uncounted = config.uncounted.map(|query| query.postgres);
         Self {
             reservations: SharedReads::new("stock_reservation", read, |error| Some(error)),
             store,
             postgres,
             sales,
-            uncounted: config.uncounted.map(|query| query.postgres),
+            views: ViewReader::new(uncounted),
+            shortcut: Shortcut::new(uncounted),
         }
     }
 
-    async fn decide_alone(
-        &self,
-        sticky: &mut StickyConnection,
-        batch: &Batch,
-    ) -> Result<Vec<Outcome>, StoreError> {
-        let (outcomes, announced);
-        if batch.commands.len() >= BUSY || sticky.has_begun() {
-            // Another batch will follow, which then does not have to wait for its `BEGIN`.
-            let mut tx = sticky.begin(&self.sales).await?;
-            (outcomes, announced) = decide_on(&mut tx, batch, self.uncounted).await?;
-            sticky.commit_and_chain(&self.sales, tx).await?;
+    /// Decides a batch whose rows are locked.
+    fn decision(&self, view: View, batch: &Batch) -> Result<Decision, StoreError> {
+        let is_replay = may_replay(batch, &view);
+        let (outcomes, plan) = decide(view, batch);
+        self.shortcut.learn(&plan);
+        let writes = if !plan.is_empty() {
+            write::flight(&plan)?
+        } else if is_replay {
+            Barrier::at_commit().into()
         } else {
-            let mut connection = sticky.take(&self.sales).await?;
-            let mut tx = connection.begin().await?;
-            (outcomes, announced) = decide_on(&mut tx, batch, self.uncounted).await?;
-            self.sales.commit(tx).await?;
-            sticky.keep(&self.sales, connection).await?;
-        }
-        if announced {
-            self.store.hint();
-        }
-        Ok(outcomes)
+            Flight::new()
+        };
+        Ok(Decision {
+            outcomes,
+            writes,
+            is_announced: !plan.changes.is_empty(),
+        })
+    }
+
+    async fn decide_alone(&self, batch: &Batch) -> Result<Vec<Outcome>, StoreError> {
+        let mut tx = self.sales.begin_with_reads().await?;
+        let (view, _) = self.views.read(&mut tx, Flight::new(), batch, true).await?;
+        let decision = self.decision(view, batch)?;
+        self.commit(tx, decision.writes, decision.is_announced)
+            .await?;
+        Ok(decision.outcomes)
     }
 
     async fn apply_alone(&self, plan: &Plan) -> Result<(), StoreError> {
-        let mut tx = self.sales.begin().await?;
-        // The update locks a single row. Several rows must be locked in order before it.
-        if plan.rows.len() > 1 {
-            let skus: Vec<String> = plan.rows.iter().map(|(_, row)| row.sku.clone()).collect();
-            read::rows(&mut tx, &skus, true, None, None).await?;
-        }
-        write::write(&mut tx, plan).await?;
-        self.commit(tx, !plan.changes.is_empty()).await
+        let writes = write::flight(plan)?;
+        let mut tx = self.sales.begin_with_reads().await?;
+        // Even a single row is locked first. If the writes are delayed on their way, a caller that looks for their effect can then wait
+        // for this lock.
+        let skus = column(&plan.rows, |(_, row)| row.sku.clone());
+        read::lock_rows(&skus, None).execute(&mut tx).await?;
+        self.commit(tx, writes, !plan.changes.is_empty()).await
     }
 
-    /// Commits, and wakes the consumers of the change feed if it has grown.
+    /// Writes and commits, and wakes the consumers of the change feed if it has grown.
     async fn commit(
         &self,
-        tx: sqlx::Transaction<'_, sqlx::Postgres>,
-        announced: bool,
+        tx: PgTransaction,
+        writes: Flight,
+        is_announced: bool,
     ) -> Result<(), StoreError> {
-        self.sales.commit(tx).await?;
-        if announced {
+        tx.commit_with(writes).await?;
+        if is_announced {
             self.store.hint();
         }
         Ok(())
     }
+
+    /// Decides in the caller's transaction, under a savepoint, so that a failed or dropped attempt leaves nothing.
+    async fn decide_within(
+        &self,
+        tx: &mut dyn InTransaction,
+        batch: &Batch,
+    ) -> Result<Vec<Outcome>, StoreError> {
+        let mut attempts = 1..=ATTEMPTS_WITHIN;
+        loop {
+            let mut savepoint = tx.savepoint().await?;
+            let decided = self.attempt_within(savepoint.transaction(), batch).await;
+            match (decided, attempts.next()) {
+                // The next attempt needs more rows. It must not have these yet, so that it can lock all of them in order.
+                (Ok(outcomes), _)
+                    if matches!(outcomes[..], [Outcome::Stale | Outcome::Unexpanded(_)]) =>
+                {
+                    savepoint.rollback().await?;
+                    return Ok(outcomes);
+                }
+                (Ok(outcomes), _) => {
+                    savepoint.release().await?;
+                    return Ok(outcomes);
+                }
+                (Err(StoreError::Duplicate(_) | StoreError::Conflict(_)), Some(_)) => {
+                    savepoint.rollback().await?;
+                }
+                // The locks that were taken before the timeout are released at once.
+                (Err(error @ StoreError::Busy(_)), _) => {
+                    savepoint.rollback().await?;
+                    return Err(error);
+                }
+                (Err(error), _) => return Err(error),
+            }
+        }
+    }
+
+    async fn attempt_within(
+        &self,
+        tx: &mut dyn InTransaction,
+        batch: &Batch,
+    ) -> Result<Vec<Outcome>, StoreError> {
+        let mut reads = Flight::new();
+        let timeout = batch
+            .lock_wait
+            .map(|_| reads.add(query_scalar::<String>(LOCK_TIMEOUT)));
+        let (view, mut responses) = self.views.read(tx, reads, batch, true).await?;
+        let mut decision = self.decision(view, batch)?;
+        // The lock timeout of the batch would outlast the savepoint.
+        if let Some(timeout) = timeout {
+            let restore = query(SET_LOCK_TIMEOUT).bind(responses.one(timeout)?);
+            decision.writes.add(restore);
+        }
+        tx.send(decision.writes).await?;
+        Ok(decision.outcomes)
+    }
+}
+
+/// The outcomes of a batch, and the statements that store them.
+struct Decision {
+    outcomes: Vec<Outcome>,
+    writes: Flight,
+    /// Whether the change feed grows.
+    is_announced: bool,
+}
+
+/// Collects one value of each row, as an array for `unnest`.
+fn column<R, V>(rows: impl IntoIterator<Item = R>, value: impl FnMut(R) -> V) -> Vec<V> {
+    rows.into_iter().map(value).collect()
 }
 
 /// Reads the reservation with each id.
@@ -109,28 +198,10 @@ async fn reservations_by_id(
     ids: Vec<Uuid>,
 ) -> Result<Vec<Option<Reservation>>, StoreError> {
     let mut connection = sales.acquire().await?;
-    let found = read::reservations(&mut connection, ids.clone(), false);
-    let (_, found) = sales.timed("stock_reservation", found).await?;
+    let found = read::by_id(&mut connection, &ids);
+    let found = sales.timed("stock_reservation", found).await?;
     let with_id = |id| found.iter().find(|found| found.id == id).cloned();
     Ok(ids.into_iter().map(with_id).collect())
-}
-
-/// Locks, decides and writes in the open transaction of a connection. Returns the outcomes, and whether the change feed
-/// has grown.
-async fn decide_on(
-    connection: &mut PgConnection,
-    batch: &Batch,
-    uncounted: Option<&str>,
-) -> Result<(Vec<Outcome>, bool), StoreError> {
-    let view = read::view(connection, batch, true, uncounted).await?;
-    let is_replay = may_replay(batch, &view);
-    let (outcomes, plan) = decide(view, batch);
-    if !plan.is_empty() {
-        write::write(connection, &plan).await?;
-    } else if is_replay {
-        Barrier::at_commit(connection).await?;
-    }
-    Ok((outcomes, !plan.changes.is_empty()))
 }
 
 /// Whether a batch may get the outcome of an earlier attempt, whose commit the standby need not have confirmed.
@@ -138,63 +209,15 @@ fn may_replay(batch: &Batch, view: &View) -> bool {
     batch.is_retry || !view.known.is_empty()
 }
 
-/// Decides in the caller's transaction, under a savepoint, so that a failed attempt leaves nothing.
-async fn decide_within(
-    connection: &mut PgConnection,
-    batch: &Batch,
-    uncounted: Option<&str>,
-) -> Result<Vec<Outcome>, StoreError> {
-    let mut timeout: Option<String> = None;
-    if batch.lock_wait.is_some() {
-        timeout = Some(
-            sqlx::query_scalar(LOCK_TIMEOUT)
-                .fetch_one(&mut *connection)
-                .await?,
-        );
-    }
-    let mut attempts = 1..=ATTEMPTS_WITHIN;
-    loop {
-        let mut savepoint = connection.begin().await?;
-        let decided = decide_on(&mut savepoint, batch, uncounted).await;
-        match (decided, attempts.next()) {
-            // The next attempt needs more rows. It must not have these yet, so that it can lock all of them in order.
-            (Ok((outcomes, _)), _)
-                if matches!(outcomes[..], [Outcome::Stale | Outcome::Unexpanded(_)]) =>
-            {
-                savepoint.rollback().await?;
-                return Ok(outcomes);
-            }
-            (Ok((outcomes, _)), _) => {
-                // The lock timeout of the batch would outlast the savepoint.
-                if let Some(timeout) = timeout {
-                    sqlx::query(SET_LOCK_TIMEOUT)
-                        .bind(timeout)
-                        .execute(&mut *savepoint)
-                        .await?;
-                }
-                savepoint.commit().await?;
-                return Ok(outcomes);
-            }
-            (Err(StoreError::Duplicate(_) | StoreError::Conflict(_)), Some(_)) => {
-                savepoint.rollback().await?;
-            }
-            // The locks that were taken before the timeout are released at once.
-            (Err(error @ StoreError::Busy(_)), _) => {
-                savepoint.rollback().await?;
-                return Err(error);
-            }
-            (Err(error), _) => return Err(error),
-        }
-    }
-}
-
 #[async_trait]
 impl StockStore for PostgresLedger {
     async fn view(&self, batch: &Batch) -> Result<View, StoreError> {
         let mut connection = self.sales.acquire().await?;
         let barrier = self.store.barrier();
-        let view = read::view(&mut connection, batch, false, self.uncounted);
-        let view = self.sales.timed("stock_view", view).await?;
+        let view = self
+            .views
+            .read(&mut connection, Flight::new(), batch, false);
+        let (view, _) = self.sales.timed("stock_view", view).await?;
         drop(connection);
         if may_replay(batch, &view) {
             barrier.wait().await?;
@@ -205,7 +228,11 @@ impl StockStore for PostgresLedger {
     async fn outcomes(&self, batch: &Batch) -> Result<Vec<Known>, StoreError> {
         let mut connection = self.sales.acquire().await?;
         let barrier = self.store.barrier();
-        let known = read::known(&mut connection, batch);
+        let known = async {
+            let keys: Vec<_> = batch.keys().collect();
+            let found = read::requests(&keys).fetch_all(&mut connection).await?;
+            read::outcomes(&mut connection, found).await
+        };
         let known = self.sales.timed("stock_view", known).await?;
         drop(connection);
         if !known.is_empty() {
@@ -224,38 +251,38 @@ impl StockStore for PostgresLedger {
         tx: Option<&mut dyn Transaction>,
         batch: Batch,
     ) -> Result<Vec<Outcome>, StoreError> {
-        match tx {
-            Some(tx) => decide_within(tx.postgres()?, &batch, self.uncounted).await,
-            None => {
-                self.decide_next(&mut StickyConnection::default(), batch)
-                    .await
-            }
+        if let Some(tx) = tx {
+            return self.decide_within(tx.postgres()?, &batch).await;
         }
+        self.sales
+            .timed_commit("stock_decide", self.decide_alone(&batch))
+            .await
     }
 
-    async fn decide_next(
+    async fn decide_behind(
         &self,
-        connection: &mut StickyConnection,
+        tx: &mut Tx,
+        lock: PgQuery,
         batch: Batch,
-    ) -> Result<Vec<Outcome>, StoreError> {
-        connection.make_room(&self.sales);
-        let decide = self.decide_alone(connection, &batch);
-        self.sales.timed_commit("stock_decide", decide).await
+    ) -> Result<Option<Vec<Outcome>>, StoreError> {
+        let tx = tx.postgres()?;
+        let mut reads = Flight::new();
+        let lock = reads.add(lock);
+        let (view, responses) = self.views.read(tx, reads, &batch, true).await?;
+        if responses.rows_affected(&lock) == 0 {
+            return Ok(None);
+        }
+        let decision = self.decision(view, &batch)?;
+        tx.defer(decision.writes).await?;
+        Ok(Some(decision.outcomes))
     }
 
-    async fn take(
-        &self,
-        sticky: &mut StickyConnection,
-        batch: &Batch,
-    ) -> Result<Option<Reservation>, StoreError> {
-        sticky.make_room(&self.sales);
-        let take = async {
-            let mut connection = sticky.take(&self.sales).await?;
-            let taken = take::take(&mut connection, batch, self.uncounted).await?;
-            sticky.keep(&self.sales, connection).await?;
-            Ok(taken)
-        };
-        self.sales.timed_commit("stock_take", take).await
+    async fn take(&self, batch: &Batch) -> Result<Option<Reservation>, StoreError> {
+        self.shortcut.take(&self.sales, batch).await
+    }
+
+    fn has_concurrent_writers(&self) -> bool {
+        true
     }
 
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError> {
@@ -265,9 +292,8 @@ impl StockStore for PostgresLedger {
     }
 
     async fn rows(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
-        let mut connection = self.postgres.acquire().await?;
-        let rows = read::rows(&mut connection, &skus, false, None, None);
-        Ok(self.postgres.timed("stock_levels", rows).await?.rows)
+        let connection = self.postgres.acquire().await?;
+        Ok(flight::levels(&skus).fetch_all(connection).await?)
     }
 
     async fn rows_after(&self, sku: &str, limit: u32) -> Result<Vec<StockRow>, StoreError> {
@@ -303,10 +329,10 @@ impl StockStore for PostgresLedger {
     async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
         let _permit = self.sales.write_permit().await?;
         let read = async {
-            let mut tx = self.sales.begin().await?;
-            let rows = read::rows(&mut tx, &skus, true, None, None).await?.rows;
+            let mut tx = self.sales.begin_with_reads().await?;
+            let rows = read::lock_rows(&skus, None).fetch_all(&mut tx).await?;
             tx.rollback().await?;
-            Ok(rows)
+            read::existing_rows(&rows)
         };
         self.sales.timed("stock_locked_rows", read).await
     }
@@ -325,8 +351,7 @@ impl StockStore for PostgresLedger {
         let Some(tx) = tx else {
             return Ok(self.reservations.read(vec![id]).await?.pop().flatten());
         };
-        let (_, found) = read::reservations(tx.postgres()?, vec![id], false).await?;
-        Ok(found.into_iter().next())
+        Ok(read::by_id(tx.postgres()?, &[id]).await?.pop())
     }
 
     async fn due(&self, search: DueSearch) -> Result<Vec<Reservation>, StoreError> {
@@ -352,23 +377,24 @@ impl StockStore for PostgresLedger {
         tx: &mut dyn Transaction,
         sku: &str,
     ) -> Result<Vec<String>, StoreError> {
-        let bundles = sqlx::query_scalar(read::BUNDLES_OF).bind(sku);
+        let bundles = query_scalar(read::BUNDLES_OF).bind(sku);
         Ok(bundles.fetch_all(tx.postgres()?).await?)
     }
 
     async fn prune_requests(&self) -> Result<u64, StoreError> {
-        let prune = sqlx::query(PRUNE).execute(self.postgres.pool());
+        let prune = query(PRUNE).execute(self.postgres.pool().for_writes());
         let pruned = self.postgres.timed("stock_prune", prune).await;
-        Ok(pruned.map_err(StoreError::of_commit)?.rows_affected())
+        pruned.map_err(StoreError::of_commit)
     }
 
     async fn audit(&self, limit: u32) -> Result<Vec<Finding>, StoreError> {
-        let mut tx = self.postgres.begin().await?;
+        let mut tx = self.postgres.begin_with_reads().await?;
         // The audit reads all rows, and the settings of the connection are meant for requests.
-        sqlx::raw_sql(UNBOUNDED).execute(&mut *tx).await?;
-        let rows: Vec<(String, String, String)> = sqlx::query_as(AUDIT)
+        script(UNBOUNDED).execute(&mut tx).await?;
+        tx.remove_timeout();
+        let rows: Vec<(String, String, String)> = query_as(AUDIT)
             .bind(i64::from(limit))
-            .fetch_all(&mut *tx)
+            .fetch_all(&mut tx)
             .await?;
         tx.rollback().await?;
         rows.into_iter().map(finding).collect()

@@ -8,7 +8,7 @@ use stanchion_store::{StoreError, Transaction};
 use tokio::sync::Semaphore;
 
 use crate::Finding;
-use crate::backend::{DueSearch, RowLock, StickyConnection, StockStore};
+use crate::backend::{DueSearch, RowLock, StockStore};
 use crate::command::Batch;
 use crate::decide::{Plan, View};
 use crate::model::{Outcome, Reservation, StockRow};
@@ -143,21 +143,21 @@ impl StockStore for Faulty {
         self.after(self.inner.decide(tx, batch).await)
     }
 
-    async fn take(
-        &self,
-        connection: &mut StickyConnection,
-        batch: &Batch,
-    ) -> Result<Option<Reservation>, StoreError> {
+    async fn take(&self, batch: &Batch) -> Result<Option<Reservation>, StoreError> {
         // A command passes a gate once, in `decide`.
         if matches!(self.fault, Fault::Waits(_)) {
             return Ok(None);
         }
         self.before(batch.skus()).await?;
-        match self.inner.take(connection, batch).await {
+        match self.inner.take(batch).await {
             // Nothing was written.
             Ok(None) => Ok(None),
             taken => self.after(taken),
         }
+    }
+
+    fn has_concurrent_writers(&self) -> bool {
+        self.inner.has_concurrent_writers()
     }
 
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError> {

@@ -4,6 +4,7 @@ use stanchion_store::idempotency::IdempotencyKey;
 
 use super::Stock;
 use crate::command::{Action, Command, Step};
+use crate::decide::Known;
 use crate::error::StockError;
 use crate::model::{Outcome, Refusal, Reservation, State, StockRow};
 use crate::request::{Configure, check_key};
@@ -25,18 +26,7 @@ impl Stock {
         let mut batch = self.engine.batch(commands.collect::<Vec<_>>());
         batch.is_retry = true;
         let known = self.engine.backend.outcomes(&batch).await?;
-        let outcome = |key: &IdempotencyKey| {
-            let scope = (&key.key, &key.caller, &key.route);
-            let first = known
-                .iter()
-                .find(|one| (&one.key.key, &one.key.caller, &one.key.route) == scope)?;
-            Some(if first.key.fingerprint == key.fingerprint {
-                first.outcome.clone()
-            } else {
-                Outcome::Refused(Refusal::KeyReused)
-            })
-        };
-        Ok(keys.iter().map(outcome).collect())
+        Ok(keys.iter().map(|key| outcome_of(key, &known)).collect())
     }
 
     /// Returns the present state of a reservation. It is ended first if it has expired by the database's clock.
@@ -65,6 +55,19 @@ impl Stock {
             ended => ended,
         }
     }
+}
+
+/// Finds the outcome of an idempotency key among the stored ones.
+pub(crate) fn outcome_of(key: &IdempotencyKey, known: &[Known]) -> Option<Outcome> {
+    let scope = (&key.key, &key.caller, &key.route);
+    let first = known
+        .iter()
+        .find(|one| (&one.key.key, &one.key.caller, &one.key.route) == scope)?;
+    Some(if first.key.fingerprint == key.fingerprint {
+        first.outcome.clone()
+    } else {
+        Outcome::Refused(Refusal::KeyReused)
+    })
 }
 
 impl TryFrom<Outcome> for Reservation {

@@ -134,12 +134,13 @@ impl Stock {
             key.get_or_insert_with(|| self.new_key());
         }
         let until = self.engine.until();
+        let backend = &self.engine.backend;
+        let mut already_read = self.seen.as_deref().filter(|seen| seen.id == id);
         for _ in 0..self.config().attempts.max(1) {
-            let seen = self
-                .engine
-                .backend
-                .reservation(reborrow(&mut tx), id)
-                .await?;
+            let seen = match already_read.take() {
+                Some(seen) => Some(seen.clone()),
+                None => backend.reservation(reborrow(&mut tx), id).await?,
+            };
             let seen = seen.ok_or_else(|| refused(Refusal::NoReservation { id }))?;
             let action = Action::Update {
                 seen: seen.checked().map_err(corrupt)?,

@@ -7,7 +7,7 @@ use tracing::field::display;
 
 use super::{ReservationFilter, Stock};
 use crate::audit::Finding;
-use crate::backend::{DueSearch, StickyConnection, corrupt};
+use crate::backend::{DueSearch, corrupt};
 use crate::command::{Action, Command, Step};
 use crate::error::StockError;
 use crate::locked_rows::LOCK_WAIT;
@@ -100,9 +100,8 @@ impl Stock {
         let commands = due.iter().map(expiry).collect::<Result<Vec<_>, _>>()?;
         let mut batch = engine.batch(commands);
         batch.lock_wait = Some(LOCK_WAIT);
-        let connection = &mut StickyConnection::default();
         let attempts = Attempts::new(engine, "sweeper", until);
-        let outcomes = pessimistic::decide(engine, connection, batch, attempts).await?;
+        let outcomes = pessimistic::decide(engine, batch, attempts).await?;
         let ended = outcomes.iter().filter(|one| is_expired(one)).count();
         observe::expired(ended);
         Ok(ended)

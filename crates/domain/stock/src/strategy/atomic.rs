@@ -3,7 +3,6 @@ use std::time::Duration;
 use super::attempts::Attempts;
 use super::pessimistic;
 use crate::StockError;
-use crate::backend::StickyConnection;
 use crate::command::{Action, Batch, Command};
 use crate::engine::{Engine, only};
 use crate::model::Outcome;
@@ -11,20 +10,19 @@ use crate::model::Outcome;
 /// Reserves a single line with one statement, and decides everything else under a lock. The batch has one command.
 pub(crate) async fn run(
     engine: &Engine,
-    connection: &mut StickyConnection,
     mut batch: Batch,
     until: Duration,
 ) -> Result<Outcome, StockError> {
     let mut attempts = Attempts::new(engine, "atomic", until);
     if batch.commands.iter().all(is_single_line) {
         attempts.begin(&mut batch);
-        match engine.backend.take(connection, &batch).await {
+        match engine.backend.take(&batch).await {
             Ok(Some(made)) => return Ok(Outcome::Reserved(made)),
             Ok(None) => {}
             Err(error) => attempts.failed(error, &batch).await?,
         }
     }
-    only(pessimistic::decide(engine, connection, batch, attempts).await?)
+    only(pessimistic::decide(engine, batch, attempts).await?)
 }
 
 /// Whether a command reserves one line that is not known to be a bundle, from any location.

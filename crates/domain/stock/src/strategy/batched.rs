@@ -2,28 +2,30 @@
 //!
 //! Several queues would not help. A cart with a lamp and a bulb can be in only one of them, so their batches would wait for each other's
 //! row locks, and each batch would share its commit with fewer carts.
+//!
+//! But a batch spends two round trips waiting for the network, and the database is idle meanwhile. So a busy queue starts a second batch
+//! with those commands that need none of the first one's rows. The commands of each SKU keep their order.
 
 mod batch;
 #[cfg(test)]
 mod tests;
 
+use std::collections::HashSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
 use stanchion_kernel::gather;
 use stanchion_store::StoreError;
 use tokio::sync::{Notify, oneshot};
 
-use crate::backend::StickyConnection;
 use crate::batch_queue::{BUSY, BatchQueue, Bounds, Offer};
 use crate::command::Command;
 use crate::config::StockConfig;
 use crate::engine::Engine;
 use crate::model::Outcome;
 use crate::{StockError, observe};
-
-/// How long an idle queue keeps its connection.
-const LINGER: Duration = Duration::from_millis(5);
 
 /// Interval at which the commands that wait for a slow batch are checked for their deadlines.
 const LATE_CHECK: Duration = Duration::from_millis(100);
@@ -118,11 +120,10 @@ async fn work(mut worker: Worker) {
         let callers = batch.len();
         tokio::select! {
             biased;
-            () = batch::decide(&worker.engine, &mut worker.connection, batch) => {}
+            () = worker.decide(batch) => {}
             () = reject_late(&worker.engine, &worker.queue) => {}
         }
         worker.admit_callers(callers).await;
-        worker.linger().await;
     }
 }
 
@@ -142,7 +143,6 @@ async fn reject_late(engine: &Engine, queue: &Queue) {
 struct Worker {
     engine: Arc<Engine>,
     queue: Arc<Queue>,
-    connection: StickyConnection,
     /// Whether most callers of the last batch came back at once with their next call.
     callers_return: bool,
     is_done: bool,
@@ -153,7 +153,6 @@ impl Worker {
         Self {
             engine: Arc::clone(engine),
             queue: Arc::clone(queue),
-            connection: StickyConnection::default(),
             callers_return: true,
             is_done: false,
         }
@@ -189,17 +188,61 @@ impl Worker {
         self.callers_return = waiting.saturating_sub(before) > callers / 2;
     }
 
-    /// Keeps the connection for a moment while the queue is empty, because its server process has warm caches.
-    async fn linger(&self) {
-        let over = tokio::time::sleep(LINGER);
-        tokio::pin!(over);
-        while self.connection.is_kept() && self.queue.depth() == 0 {
+    /// Decides a batch and those that start beside it, until none is running.
+    async fn decide(&self, batch: Vec<Pending>) {
+        if !self.engine.backend.has_concurrent_writers() {
+            return batch::decide(&self.engine, batch).await;
+        }
+        let mut first = self.start(batch);
+        loop {
+            let mut second = tokio::select! {
+                biased;
+                () = &mut first.decision => return,
+                batch = self.next_beside(&first.skus) => self.start(batch),
+            };
             tokio::select! {
-                () = self.queue.arrival.notified() => {}
-                () = &mut over => return,
+                biased;
+                () = &mut first.decision => first = second,
+                () = &mut second.decision => {}
             }
         }
     }
+
+    fn start(&self, batch: Vec<Pending>) -> Running<'_> {
+        Running {
+            skus: batch
+                .iter()
+                .flat_map(|pending| pending.command.skus())
+                .map(str::to_owned)
+                .collect(),
+            decision: batch::decide(&self.engine, batch).boxed(),
+        }
+    }
+
+    /// Waits until enough commands for a second batch need none of these SKUs, and removes them.
+    async fn next_beside(&self, in_use: &HashSet<String>) -> Vec<Pending> {
+        let mut enough = BUSY;
+        loop {
+            while self.queue.depth() < enough {
+                self.queue.arrival.notified().await;
+            }
+            let waiting = gather(|| self.queue.depth()).await;
+            let now = self.engine.clock.monotonic();
+            let mut queue = self.queue.lock();
+            if let Some(batch) = queue.next_beside(now, in_use, |pending| pending.command.skus()) {
+                observe::queue_depth(queue.depth());
+                return batch;
+            }
+            // In a flash sale all commands need the same row, and a search after each arrival would take quadratic time.
+            enough = BUSY.max(2 * waiting);
+        }
+    }
+}
+
+/// A batch that is being decided.
+struct Running<'a> {
+    skus: HashSet<String>,
+    decision: BoxFuture<'a, ()>,
 }
 
 impl Drop for Worker {

@@ -1,6 +1,5 @@
 use super::attempts::Attempts;
 use crate::StockError;
-use crate::backend::StickyConnection;
 use crate::command::Batch;
 use crate::engine::{Engine, only};
 use crate::model::Outcome;
@@ -8,19 +7,18 @@ use crate::model::Outcome;
 /// Locks the rows, decides and writes.
 pub(crate) async fn run(engine: &Engine, batch: Batch) -> Result<Outcome, StockError> {
     let attempts = Attempts::new(engine, "pessimistic", engine.until());
-    only(decide(engine, &mut StickyConnection::default(), batch, attempts).await?)
+    only(decide(engine, batch, attempts).await?)
 }
 
 /// Decides a batch in one transaction, with retries.
 pub(crate) async fn decide(
     engine: &Engine,
-    connection: &mut StickyConnection,
     mut batch: Batch,
     mut attempts: Attempts<'_>,
 ) -> Result<Vec<Outcome>, StockError> {
     loop {
         attempts.begin(&mut batch);
-        match engine.backend.decide_next(connection, batch.clone()).await {
+        match engine.backend.decide(None, batch.clone()).await {
             Ok(outcomes) => return Ok(attempts.finish(&batch, outcomes)),
             Err(error) => attempts.failed(error, &batch).await?,
         }

@@ -1,8 +1,10 @@
 //! The builder, and changes in a transaction from the application's own sqlx pool.
 
+use std::time::Duration;
+
 use sqlx::{PgConnection, PgPool};
 use stanchion_stock::{Fulfill, Refusal, Stock, StockError, StoreError, Strategy};
-use stanchion_testkit::{Database, SqliteFile, assert_matches};
+use stanchion_testkit::{Database, SqliteFile, assert_matches, eventually};
 
 use crate::databases::{self, receive, reserve};
 
@@ -96,6 +98,26 @@ async fn an_old_snapshot_gets_a_conflict_instead_of_units_that_are_gone() {
     add_order(&mut tx).await;
     tx.commit().await.unwrap();
     assert_eq!(orders_and_reserved(&pool, &stock).await, (2, 3));
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_call_that_is_dropped_between_its_writes_leaves_nothing() {
+    let (stock, pool, database) = shop().await;
+    let mut blocker = pool.begin().await.unwrap();
+    let lock = sqlx::query("LOCK TABLE stanchion_stock.reservations IN SHARE MODE");
+    lock.execute(&mut *blocker).await.unwrap();
+    let mut tx = pool.begin().await.unwrap();
+    add_order(&mut tx).await;
+    let waits = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    let is_waiting = || async { database.psql(waits).await.trim() == "1" };
+    tokio::select! {
+        result = stock.reserve(reserve("A", 1), Some(&mut tx)) => panic!("it did not wait: {result:?}"),
+        () = eventually("the second write waits", Duration::from_secs(20), is_waiting) => {}
+    }
+    blocker.rollback().await.unwrap();
+    tx.commit().await.unwrap();
+    assert_eq!(orders_and_reserved(&pool, &stock).await, (1, 0));
 }
 
 #[tokio::test]

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stanchion_stock::conformance::{Fault, Faulty, Gate, Subject, config, over};
-use stanchion_stock::{Reservation, Stock, StockConfig, StockError, Strategy};
+use stanchion_stock::{
+    Line, Lines, Reservation, Reserve, Stock, StockConfig, StockError, Strategy,
+};
 use stanchion_store::StoreError;
 use stanchion_testkit::{assert_matches, eventually};
 use tokio::task::JoinHandle;
@@ -85,7 +87,6 @@ async fn busy_batches_are_committed_and_leave_no_transaction_open() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
     receive(&subject.stock, "A", 1_000).await;
     let mut sold = 0;
-    // A single reservation is one statement, which must not end up in the transaction that a large batch has begun.
     for buyers in [20, 20, 3, 1, 20, 1, 20] {
         let calls = (0..buyers).map(|_| subject.stock.reserve(reserve("A", 1), None));
         assert!(join_all(calls).await.iter().all(Result::is_ok));
@@ -98,6 +99,35 @@ async fn busy_batches_are_committed_and_leave_no_transaction_open() {
     let open = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'";
     let is_closed = || async { database.psql(open).await.trim() == "0" };
     eventually("no transaction is open", Duration::from_mins(1), is_closed).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_second_batch_takes_other_skus_and_keeps_the_order_of_each() {
+    let (subject, _database) = databases::postgres(Strategy::Batched).await;
+    receive(&subject.stock, "LAST", 1).await;
+    receive(&subject.stock, "OTHER", 20).await;
+    let (stock, gate, first) = with_running_batch(&subject, batched()).await;
+    let lines = ["A", "LAST"].map(|sku| Line {
+        sku: sku.to_owned(),
+        quantity: 1,
+    });
+    let cart = Reserve::new(Lines::new(lines.to_vec()).unwrap());
+    let buyer = stock.clone();
+    let earlier = tokio::spawn(async move { buyer.reserve(cart, None).await });
+    waiting(&stock, 1).await;
+    let later = call(&stock, "LAST", 1);
+    let others: Vec<_> = (0..20).map(|_| call(&stock, "OTHER", 1)).collect();
+
+    let both_run = || async { gate.arrived() == 2 };
+    eventually("two batches run", Duration::from_mins(1), both_run).await;
+    assert_eq!(stock.waiting(), 2);
+    gate.open(3);
+    for call in [first, earlier].into_iter().chain(others) {
+        call.await.unwrap().unwrap();
+    }
+    assert_matches!(later.await.unwrap(), Err(StockError::Refused(_)));
+    assert_eq!(stock.audit(10).await.unwrap(), []);
 }
 
 #[tokio::test]

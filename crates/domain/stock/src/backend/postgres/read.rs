@@ -1,17 +1,16 @@
-use sqlx::postgres::PgRow;
-use sqlx::{AssertSqlSafe, PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
-use stanchion_store::query::{Row, for_postgres};
-use stanchion_store::{Statement, StoreError, StoredTime};
+use stanchion_store::postgres::{Executor, PgQuery, PgRow, query, query_as, query_scalar};
+use stanchion_store::query::Row;
+use stanchion_store::{StoreError, StoredTime};
 
-use super::write::all;
+use super::column;
 use crate::backend::stored::{self, Stored};
 use crate::backend::{DueSearch, ReservationScan, RowLock, corrupt, movement_kind};
 use crate::command::Batch;
 use crate::decide::{CountHistory, Known, View};
+use crate::former_skus;
 use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
-use crate::{former_skus, locations, threshold};
 
 /// Selects the columns that [`stock_row`] reads.
 macro_rules! select_rows {
@@ -38,11 +37,34 @@ macro_rules! select_reservations {
     };
 }
 
-pub(super) static ROWS: Statement = Statement::new("stock_rows", include_str!("rows.sql"));
+/// Selects a [`FoundReservation`] for each id. The outer query reads the clock after the reservations are locked.
+macro_rules! select_by_id {
+    ($lock:literal) => {
+        concat!(
+            "WITH found AS (SELECT * FROM stanchion_stock.reservations WHERE id = ANY ((SELECT $1::uuid[])::uuid[]) ",
+            $lock,
+            ")
+            SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations,
+                confirmed_at, held_version, imported, confirmed_lines::text,
+                confirmed_at IS NOT NULL AND EXISTS (
+                    SELECT FROM stanchion_stock.former_skus
+                    WHERE sku = ANY (ARRAY(SELECT jsonb_path_query(lines, 'strict $.**.sku', silent => true) #>> '{}'))
+                )
+            FROM found"
+        )
+    };
+}
+
+pub(super) const LOCK_ROWS: &str = include_str!("lock_rows.sql");
+pub(super) const ROWS: &str =
+    select_rows!("WHERE sku = ANY ((SELECT $1::text[])::text[]) ORDER BY sku");
 pub(super) const ROW: &str = select_rows!("WHERE sku = $1");
 pub(super) const ROWS_AFTER: &str = select_rows!("WHERE sku > $1 ORDER BY sku LIMIT $2");
-pub(super) static RESERVATIONS: Statement =
-    Statement::new("stock_reservations", include_str!("reservations.sql"));
+pub(super) const RESERVATIONS: &str = select_by_id!("");
+pub(super) const LOCK_RESERVATIONS: &str = select_by_id!("ORDER BY id FOR NO KEY UPDATE");
+pub(super) const PRESENT_SKUS: &str =
+    "SELECT sku, epoch, last_version, present_sku, present_epoch FROM stanchion_stock.former_skus
+    WHERE sku = ANY ((SELECT $1::text[])::text[])";
 pub(super) const REFERENCED: &str =
     select_reservations!("WHERE reference = $3 AND id < $1 ORDER BY id DESC LIMIT $2");
 pub(super) const NEWEST: &str = select_reservations!("WHERE id < $1 ORDER BY id DESC LIMIT $2");
@@ -66,144 +88,106 @@ pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 pub(super) const LOCKED: &str = include_str!("locked.sql");
 pub(super) const REQUESTS: &str = include_str!("requests.sql");
 
-/// Reads the values that a batch needs. The keys come last, because the locks of the rows and reservations protect them.
-pub(super) async fn view(
-    connection: &mut PgConnection,
-    batch: &Batch,
-    lock: bool,
-    uncounted: Option<&str>,
-) -> Result<View, StoreError> {
-    let timeout = lock_timeout_ms(batch);
-    let uncounted = uncounted.filter(|_| batch.needs_uncounted());
-    let mut view = rows(&mut *connection, &batch.skus(), lock, timeout, uncounted).await?;
-    if batch.needs_locations(&view.rows) {
-        let stored = sqlx::query(locations::LIST)
-            .fetch_all(&mut *connection)
-            .await?;
-        let stored = stored
-            .iter()
-            .map(|row| locations::location(&Row::Postgres(row)));
-        view.locations = stored.collect::<Result<_, _>>()?;
-    }
-    if batch.needs_default_low_stock(&view.rows) {
-        let stored = sqlx::query_scalar(threshold::VALUE).fetch_optional(&mut *connection);
-        view.default_low_stock = stored.await?.unwrap_or_default();
-    }
-    view.histories = histories(connection, batch, &view).await?;
-    let wanted = batch.reservations(&view.rows);
-    if !wanted.is_empty() {
-        let (later, found) = reservations(&mut *connection, wanted, lock).await?;
-        view.reservations = found;
-        view.now = later.unwrap_or(view.now);
-    }
-    view.known = known(connection, batch).await?;
-    Ok(view)
+/// A reservation as it is stored, before [`with_present_skus`].
+#[derive(Debug)]
+pub(super) struct FoundReservation {
+    reservation: Reservation,
+    /// Whether it is an order with a SKU that some product has given up.
+    has_former_sku: bool,
+    pub(super) read_at: Timestamp,
 }
 
-/// Inserts the application's query for uncounted SKUs into a statement.
-pub(super) fn with_uncounted(sql: &str, uncounted: Option<&str>) -> AssertSqlSafe<String> {
-    AssertSqlSafe(sql.replace("{uncounted}", uncounted.unwrap_or_default()))
+/// Locks the rows of SKUs in order. Each result begins with the database's clock, and [`existing_rows`] reads the rest.
+pub(super) fn lock_rows(skus: &[String], timeout_ms: Option<String>) -> PgQuery {
+    query(LOCK_ROWS).bind(skus).bind(timeout_ms)
 }
 
-/// The value of `lock_timeout` for a batch.
-pub(super) fn lock_timeout_ms(batch: &Batch) -> Option<String> {
-    let timeout = batch.lock_wait?;
-    Some(timeout.as_millis().max(1).to_string())
-}
-
-/// Reads the database's clock and the existing rows of SKUs, with locks on request, and the `uncounted` ones among the SKUs.
-pub(super) async fn rows(
-    connection: &mut PgConnection,
-    skus: &[String],
-    lock: bool,
-    lock_timeout_ms: Option<String>,
-    uncounted: Option<&str>,
-) -> Result<View, StoreError> {
-    let is_limited = lock && lock_timeout_ms.is_some();
-    let features = [
-        ("locked", lock),
-        ("limited", is_limited),
-        ("uncounted", uncounted.is_some()),
-    ];
-    let features = features.into_iter().filter(|(_, wanted)| *wanted);
-    let sql = ROWS
-        .postgres(&features.map(|(name, _)| name).collect::<Vec<_>>())
-        .sql;
-    let mut query = sqlx::query(with_uncounted(sql, uncounted)).bind(skus);
-    if is_limited {
-        query = query.bind(lock_timeout_ms);
-    }
-    let mut view = View::default();
-    for row in query.fetch_all(connection).await? {
-        // The latest clock was read after the last lock.
-        view.now = view.now.max(Timestamp::from_datetime(row.try_get(0)?));
-        match row.try_get::<Option<i64>, _>(2)? {
-            Some(_) => view.rows.extend(stock_row(&row)?),
-            None => view.uncounted.extend(row.try_get::<Option<String>, _>(1)?),
-        }
-    }
-    Ok(view)
+/// Reads stock rows, and skips a result that has only the clock.
+pub(super) fn existing_rows(results: &[PgRow]) -> Result<Vec<StockRow>, StoreError> {
+    results
+        .iter()
+        .filter(|row| !matches!(row.try_get::<Option<&str>, _>(1), Ok(None)))
+        .map(stock_row)
+        .collect()
 }
 
 /// Finds the rows that another transaction has locked or may be about to add.
 pub(super) async fn locked(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     skus: Vec<String>,
 ) -> Result<Vec<RowLock>, StoreError> {
-    let locks = sqlx::query_as(LOCKED).bind(skus).fetch_all(connection);
+    let locks = query_as(LOCKED).bind(skus).fetch_all(connection);
     let locks = locks.await?.into_iter();
     Ok(locks.map(|(sku, holder)| RowLock { sku, holder }).collect())
 }
 
 pub(super) async fn row(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     sku: &str,
 ) -> Result<Option<StockRow>, StoreError> {
-    let found = sqlx::query(ROW)
-        .bind(sku)
-        .fetch_optional(connection)
-        .await?;
-    match found {
-        Some(row) => stock_row(&row),
-        None => Ok(None),
-    }
+    let found = query(ROW).bind(sku).fetch_optional(connection).await?;
+    found.as_ref().map(stock_row).transpose()
 }
 
 pub(super) async fn rows_after(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     sku: &str,
     limit: u32,
 ) -> Result<Vec<StockRow>, StoreError> {
-    let query = sqlx::query(ROWS_AFTER).bind(sku).bind(i64::from(limit));
+    let query = query(ROWS_AFTER).bind(sku).bind(i64::from(limit));
     let found = query.fetch_all(connection).await?;
-    found
-        .iter()
-        .filter_map(|row| stock_row(row).transpose())
-        .collect()
+    found.iter().map(stock_row).collect()
 }
 
-pub(super) async fn reservations(
-    connection: &mut PgConnection,
-    ids: Vec<Uuid>,
-    lock: bool,
-) -> Result<(Option<Timestamp>, Vec<Reservation>), StoreError> {
-    let features: &[&str] = if lock { &["locked"] } else { &[] };
-    let query = sqlx::query(RESERVATIONS.postgres(features).sql).bind(ids);
-    let rows = query.fetch_all(&mut *connection).await?;
-    let now = rows.last().map(|row| row.try_get(0)).transpose()?;
-    let found: Result<Vec<Reservation>, StoreError> = rows.iter().map(reservation).collect();
-    let found = follow_renames(connection, found?).await?;
-    Ok((now.map(Timestamp::from_datetime), found))
+pub(super) fn reservations(ids: &[Uuid], lock: bool) -> PgQuery<FoundReservation> {
+    let sql = if lock {
+        LOCK_RESERVATIONS
+    } else {
+        RESERVATIONS
+    };
+    query(sql).bind(ids).map(|row| {
+        Ok(FoundReservation {
+            reservation: reservation(&row)?,
+            has_former_sku: row.try_get(14)?,
+            read_at: Timestamp::from_datetime(row.try_get(0)?),
+        })
+    })
+}
+
+/// Follows renames, which takes a round trip only if there are any.
+pub(super) async fn with_present_skus(
+    connection: &mut dyn Executor,
+    found: Vec<FoundReservation>,
+) -> Result<Vec<Reservation>, StoreError> {
+    let has_renames = found.iter().any(|found| found.has_former_sku);
+    let reservations = found.into_iter().map(|found| found.reservation).collect();
+    if has_renames {
+        follow_renames(connection, reservations).await
+    } else {
+        Ok(reservations)
+    }
+}
+
+/// Reads reservations without locks, in any order.
+pub(super) async fn by_id(
+    connection: &mut dyn Executor,
+    ids: &[Uuid],
+) -> Result<Vec<Reservation>, StoreError> {
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let found = reservations(ids, false).fetch_all(&mut *connection).await?;
+    with_present_skus(connection, found).await
 }
 
 pub(super) async fn scan(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     scan: ReservationScan,
 ) -> Result<Vec<Reservation>, StoreError> {
     let range =
-        |sql: &'static str, id: Uuid, limit: u32| sqlx::query(sql).bind(id).bind(i64::from(limit));
+        |sql: &'static str, id: Uuid, limit: u32| query(sql).bind(id).bind(i64::from(limit));
     let query = match scan {
-        ReservationScan::Ids(ids) => return Ok(reservations(connection, ids, false).await?.1),
+        ReservationScan::Ids(ids) => return by_id(connection, &ids).await,
         ReservationScan::Newest {
             reference,
             after,
@@ -238,18 +222,17 @@ pub(super) async fn scan(
 
 /// Gives orders the present SKUs of their products. It needs no statement for carts.
 async fn follow_renames(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     mut found: Vec<Reservation>,
 ) -> Result<Vec<Reservation>, StoreError> {
     let lines = found.iter().flat_map(Reservation::renamable);
     let skus: Vec<_> = lines.map(|line| line.sku.clone()).collect();
     if !skus.is_empty() {
-        let query = sqlx::query(AssertSqlSafe(for_postgres(former_skus::PRESENT))).bind(skus);
-        let rows = query.fetch_all(connection).await?;
-        let former = rows
-            .iter()
-            .map(|row| former_skus::former_sku(&Row::Postgres(row)));
-        let former: Vec<_> = former.collect::<Result<_, _>>()?;
+        let former = query(PRESENT_SKUS)
+            .bind(skus)
+            .map(|row| former_skus::former_sku(&Row::Postgres(&row)))
+            .fetch_all(connection)
+            .await?;
         found
             .iter_mut()
             .for_each(|order| order.follow_renames(&former));
@@ -257,8 +240,8 @@ async fn follow_renames(
     Ok(found)
 }
 
-async fn histories(
-    connection: &mut PgConnection,
+pub(super) async fn histories(
+    connection: &mut dyn Executor,
     batch: &Batch,
     view: &View,
 ) -> Result<Vec<CountHistory>, StoreError> {
@@ -266,13 +249,13 @@ async fn histories(
     if counts.is_empty() {
         return Ok(Vec::new());
     }
-    let times = all(&counts, |count| {
+    let times = column(&counts, |count| {
         count.counted_at.map(Timestamp::to_datetime)
     });
-    let query = sqlx::query_as(HISTORIES)
-        .bind(all(&counts, |count| count.sku.clone()))
-        .bind(all(&counts, |count| count.epoch_in(&view.rows)))
-        .bind(all(&counts, |count| count.location().to_owned()))
+    let query = query_as(HISTORIES)
+        .bind(column(&counts, |count| count.sku.clone()))
+        .bind(column(&counts, |count| count.epoch_in(&view.rows)))
+        .bind(column(&counts, |count| count.location().to_owned()))
         .bind(times);
     let found: Vec<(Option<_>, i64)> = query.fetch_all(connection).await?;
     let histories = counts
@@ -285,12 +268,12 @@ async fn histories(
 }
 
 pub(super) async fn movements(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     sku: &str,
     before: i64,
     limit: u32,
 ) -> Result<Vec<LedgerEntry>, StoreError> {
-    let query = sqlx::query(MOVEMENTS).bind(sku).bind(before);
+    let query = query(MOVEMENTS).bind(sku).bind(before);
     let rows = query.bind(i64::from(limit)).fetch_all(connection).await?;
     let entry = |row: &PgRow| {
         Ok(LedgerEntry {
@@ -311,11 +294,11 @@ pub(super) async fn movements(
 }
 
 pub(super) async fn due(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     search: DueSearch,
 ) -> Result<Vec<Reservation>, StoreError> {
     let (expired_at, id) = search.after;
-    let query = sqlx::query(DUE)
+    let query = query(DUE)
         .bind(i64::from(search.limit))
         .bind(search.except)
         .bind(expired_at.to_datetime())
@@ -325,39 +308,33 @@ pub(super) async fn due(
 }
 
 pub(super) async fn held_until(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     sku: &str,
 ) -> Result<Option<Timestamp>, StoreError> {
-    let last = sqlx::query_scalar(HELD_UNTIL).bind(sku);
+    let last = query_scalar(HELD_UNTIL).bind(sku);
     let last: Option<_> = last.fetch_one(connection).await?;
     Ok(last.map(StoredTime::get))
 }
 
-/// Reads the stored outcomes of the batch's keys.
-pub(super) async fn known(
-    connection: &mut PgConnection,
-    batch: &Batch,
+/// Finds the stored requests with these idempotency keys.
+pub(super) fn requests(keys: &[&IdempotencyKey]) -> PgQuery<(IdempotencyKey, Stored)> {
+    query(REQUESTS)
+        .bind(column(keys, |key| &key.caller))
+        .bind(column(keys, |key| &key.route))
+        .bind(column(keys, |key| &key.key))
+        .map(|row| request(&row))
+}
+
+/// Returns the outcomes of stored requests, which takes a round trip if one of them has made a reservation.
+pub(super) async fn outcomes(
+    connection: &mut dyn Executor,
+    found: Vec<(IdempotencyKey, Stored)>,
 ) -> Result<Vec<Known>, StoreError> {
-    let keys: Vec<&IdempotencyKey> = batch.keys().collect();
-    if keys.is_empty() {
-        return Ok(Vec::new());
-    }
-    let part = |of: fn(&IdempotencyKey) -> &String| -> Vec<String> {
-        keys.iter().map(|key| of(key).clone()).collect()
-    };
-    let rows = sqlx::query(REQUESTS)
-        .bind(part(|key| &key.caller))
-        .bind(part(|key| &key.route))
-        .bind(part(|key| &key.key))
-        .fetch_all(&mut *connection)
-        .await?;
-    if rows.is_empty() {
-        return Ok(Vec::new());
-    }
-    let found: Result<Vec<_>, StoreError> = rows.iter().map(request).collect();
-    let found = found?;
-    let made = found.iter().filter_map(|(_, stored)| stored.made());
-    let (_, made) = reservations(connection, made.collect(), false).await?;
+    let ids: Vec<_> = found
+        .iter()
+        .filter_map(|(_, stored)| stored.made())
+        .collect();
+    let made = by_id(connection, &ids).await?;
     let known = found.into_iter().map(|(key, stored)| {
         Ok(Known {
             key,
@@ -380,14 +357,11 @@ fn request(row: &PgRow) -> Result<(IdempotencyKey, Stored), StoreError> {
     Ok((key, Stored::parse(row.try_get(4)?)?))
 }
 
-/// The stock row after the clock column; `None` if the SKU has no row.
-fn stock_row(row: &PgRow) -> Result<Option<StockRow>, StoreError> {
-    let Some(sku) = row.try_get(1)? else {
-        return Ok(None);
-    };
+/// Reads the stock row after the clock column.
+pub(super) fn stock_row(row: &PgRow) -> Result<StockRow, StoreError> {
     let (elsewhere, backorders) = stored::parse_elsewhere(row.try_get(11)?)?;
-    Ok(Some(StockRow {
-        sku,
+    Ok(StockRow {
+        sku: row.try_get(1)?,
         on_hand: row.try_get(2)?,
         reserved: row.try_get(3)?,
         version: row.try_get(4)?,
@@ -406,7 +380,7 @@ fn stock_row(row: &PgRow) -> Result<Option<StockRow>, StoreError> {
         unsellable: stored::parse_json(row.try_get(16)?)?,
         epoch: row.try_get(17)?,
         imported_reservation: row.try_get(18)?,
-    }))
+    })
 }
 
 fn reservation(row: &PgRow) -> Result<Reservation, StoreError> {

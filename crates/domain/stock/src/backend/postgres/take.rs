@@ -1,77 +1,130 @@
+//! The shortcut for a cart with one line: a single statement, which is its own transaction.
+
+use std::collections::HashSet;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use sqlx::{PgConnection, Row as _};
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::postgres::query;
+use stanchion_store::{Postgres, StoreError};
 
-use super::read::{lock_timeout_ms, with_uncounted};
-use crate::backend::corrupt;
+use super::view::lock_timeout_ms;
 use crate::backend::stored::{self, Stored};
 use crate::command::{Action, Batch, Command};
-use crate::model::{HeldLine, Outcome, Reservation};
+use crate::decide::Plan;
+use crate::model::{HeldLine, Outcome, Reservation, StockRow};
 
-pub(super) static TAKE: Statement = Statement::new("stock_take", include_str!("take.sql"));
+pub(super) const TAKE: &str = include_str!("take.sql");
+const NO_SKUS: &str = "SELECT '' AS sku WHERE false";
+/// Largest number of remembered SKUs. All are forgotten when it is reached.
+const MAX_UNSUITABLE: usize = 10_000;
 
-/// Reserves a single line. The statement is its own transaction, so a lost connection leaves the commit unknown.
-pub(super) async fn take(
-    connection: &mut PgConnection,
-    batch: &Batch,
-    uncounted: Option<&str>,
-) -> Result<Option<Reservation>, StoreError> {
-    let [Command { action, key, .. }] = &*batch.commands else {
-        return Ok(None);
-    };
-    let Action::Reserve {
-        id,
-        lines,
-        ttl,
-        reference,
-        ..
-    } = action
-    else {
-        return Ok(None);
-    };
-    let Some(line) = lines.single() else {
-        return Ok(None);
-    };
-    // The times are set below. The stored outcome contains only their difference.
-    let lines = vec![HeldLine::new(line, true)];
-    let mut made = Reservation::held(*id, lines, reference.clone(), Timestamp::default(), *ttl);
-    let held = stored::lines(&made)?;
-    let lock_timeout = lock_timeout_ms(batch);
-    let features = [
-        ("keyed", key.is_some()),
-        ("limited", lock_timeout.is_some()),
-        ("uncounted", uncounted.is_some()),
-    ];
-    let features = features.into_iter().filter(|(_, wanted)| *wanted);
-    let rendered = TAKE.postgres(&features.map(|(name, _)| name).collect::<Vec<_>>());
-    let mut query = sqlx::query(with_uncounted(rendered.sql, uncounted));
-    for parameter in rendered.parameters {
-        query = match (*parameter, key) {
-            ("quantity", _) => query.bind(line.quantity),
-            ("sku", _) => query.bind(&line.sku),
-            ("lock_timeout_ms", _) => query.bind(&lock_timeout),
-            ("id", _) => query.bind(*id),
-            ("lines", _) => query.bind(&held),
-            ("reference", _) => query.bind(reference),
-            ("ttl_us", _) => query.bind(micros(*ttl)),
-            ("caller", Some(key)) => query.bind(&key.caller),
-            ("route", Some(key)) => query.bind(&key.route),
-            ("key", Some(key)) => query.bind(&key.key),
-            ("fingerprint", Some(key)) => query.bind(key.fingerprint),
-            ("keep_us", Some(_)) => query.bind(micros(batch.keep)),
-            ("outcome", _) => query.bind(Stored::text(&Outcome::Reserved(made.clone()))?),
-            _ => return Err(corrupt(parameter)),
-        };
+#[derive(Debug)]
+pub(super) struct Shortcut {
+    sql: String,
+    /// The SKUs for which the statement would probably change nothing, and only waste a round trip.
+    unsuitable: Mutex<HashSet<String>>,
+}
+
+impl Shortcut {
+    pub(super) fn new(uncounted: Option<&str>) -> Self {
+        Self {
+            sql: TAKE.replace("{uncounted}", uncounted.unwrap_or(NO_SKUS)),
+            unsuitable: Mutex::default(),
+        }
     }
-    let taken = query.fetch_optional(connection).await;
-    let Some(taken) = taken.map_err(StoreError::of_commit)? else {
-        return Ok(None);
-    };
-    made.created_at = Timestamp::from_datetime(taken.try_get(0)?);
-    made.expires_at = Timestamp::from_datetime(taken.try_get(1)?);
-    Ok(Some(made))
+
+    /// Reserves a single line. A lost connection leaves the commit unknown.
+    pub(super) async fn take(
+        &self,
+        sales: &Postgres,
+        batch: &Batch,
+    ) -> Result<Option<Reservation>, StoreError> {
+        let [Command { action, key, .. }] = &*batch.commands else {
+            return Ok(None);
+        };
+        let Action::Reserve {
+            id,
+            lines,
+            ttl,
+            reference,
+            ..
+        } = action
+        else {
+            return Ok(None);
+        };
+        let Some(line) = lines.single() else {
+            return Ok(None);
+        };
+        if self.unsuitable().contains(&line.sku) {
+            return Ok(None);
+        }
+        // The times are set below. The stored outcome contains only their difference.
+        let lines = vec![HeldLine::new(line, true)];
+        let mut made = Reservation::held(*id, lines, reference.clone(), Timestamp::default(), *ttl);
+        let key = key.as_ref();
+        let outcome = key.map(|_| Stored::text(&Outcome::Reserved(made.clone())));
+        let statement = query(self.sql.clone())
+            .bind(&line.sku)
+            .bind(line.quantity)
+            .bind(lock_timeout_ms(batch))
+            .bind(id)
+            .bind(stored::lines(&made)?)
+            .bind(micros(*ttl))
+            .bind(reference)
+            .bind(key.map(|key| &key.caller))
+            .bind(key.map(|key| &key.route))
+            .bind(key.map(|key| &key.key))
+            .bind(key.map(|key| key.fingerprint))
+            .bind(outcome.transpose()?)
+            .bind(micros(batch.keep));
+        let take = async {
+            statement
+                .fetch_optional(sales.acquire_for_writes().await?)
+                .await
+                .map_err(StoreError::of_commit)
+        };
+        let Some(taken) = sales.timed_commit("stock_take", take).await? else {
+            self.avoid(&line.sku);
+            return Ok(None);
+        };
+        made.created_at = Timestamp::from_datetime(taken.try_get(0)?);
+        made.expires_at = Timestamp::from_datetime(taken.try_get(1)?);
+        Ok(Some(made))
+    }
+
+    /// Notes which rows of a plan will suit the statement, for example because they were restocked.
+    pub(super) fn learn(&self, plan: &Plan) {
+        for (_, row) in &plan.rows {
+            if is_suitable(row) {
+                self.unsuitable().remove(&row.sku);
+            } else {
+                self.avoid(&row.sku);
+            }
+        }
+    }
+
+    fn avoid(&self, sku: &str) {
+        let mut unsuitable = self.unsuitable();
+        if unsuitable.len() >= MAX_UNSUITABLE {
+            unsuitable.clear();
+        }
+        unsuitable.insert(sku.to_owned());
+    }
+
+    fn unsuitable(&self) -> MutexGuard<'_, HashSet<String>> {
+        self.unsuitable
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Whether the statement would take one unit from a row.
+fn is_suitable(row: &StockRow) -> bool {
+    row.available() - 1 > row.low_stock
+        && row.elsewhere.is_empty()
+        && row.backorders.is_empty()
+        && row.epoch == 0
 }
 
 fn micros(duration: Duration) -> i64 {

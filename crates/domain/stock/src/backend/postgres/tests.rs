@@ -2,12 +2,13 @@ use stanchion_store::query::for_postgres;
 use stanchion_testkit::Postgres as Server;
 
 use super::read::{
-    BUNDLES_OF, DUE, HELD, HELD_UNTIL, HISTORIES, LOCKED, MOVEMENTS, NEWEST, NEWEST_CONFIRMED,
-    OLDEST_CONFIRMED, REFERENCED, REQUESTS, RESERVATIONS, ROW, ROWS as STOCK_ROWS, ROWS_AFTER,
-    with_uncounted,
+    BUNDLES_OF, DUE, HELD, HELD_UNTIL, HISTORIES, LOCK_RESERVATIONS, LOCK_ROWS, LOCKED, MOVEMENTS,
+    NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, PRESENT_SKUS, REFERENCED, REQUESTS, RESERVATIONS,
+    ROW, ROWS as STOCK_ROWS, ROWS_AFTER,
 };
 use super::take::TAKE;
-use super::write::WRITE;
+use super::view::UNCOUNTED;
+use super::write::{UPDATE_RESERVATIONS, UPDATE_ROWS, UPDATE_TOTALS};
 use super::{AUDIT, PRUNE};
 use crate::backend::plans::{ROWS, SHARED, migrated};
 
@@ -42,32 +43,21 @@ const ALL: [&str; 9] = [
 
 /// The statements, each with the index that it has to use.
 fn statements() -> Vec<(&'static str, &'static str)> {
-    let all = [
-        "rows", "new", "made", "changed", "moved", "kept", "detailed", "confirms", "authored",
-    ];
     let uncounted = "SELECT reference AS sku FROM stanchion_stock.reservations";
-    let switched = |sql| &*with_uncounted(sql, Some(uncounted)).0.leak();
+    let switched = |sql: &str| -> &'static str { sql.replace("{uncounted}", uncounted).leak() };
     vec![
-        (
-            switched(STOCK_ROWS.postgres(&["locked", "uncounted"]).sql),
-            "reservations_by_reference",
-        ),
-        (
-            switched(TAKE.postgres(&["uncounted"]).sql),
-            "reservations_by_reference",
-        ),
-        (STOCK_ROWS.postgres(&["locked"]).sql, "stock_pkey"),
-        (
-            STOCK_ROWS.postgres(&["locked", "limited"]).sql,
-            "stock_pkey",
-        ),
-        (STOCK_ROWS.postgres(&[]).sql, "stock_pkey"),
+        (switched(UNCOUNTED), "reservations_by_reference"),
+        (switched(TAKE), "reservations_by_reference"),
+        (LOCK_ROWS, "stock_pkey"),
+        (STOCK_ROWS, "stock_pkey"),
+        (PRESENT_SKUS, "former_skus_pkey"),
+        (RESERVATIONS, "former_skus_pkey"),
         (LOCKED, "stock_pkey"),
         (ROW, "stock_pkey"),
         (BUNDLES_OF, "stock_bundles"),
         (ROWS_AFTER, "stock_pkey"),
-        (RESERVATIONS.postgres(&[]).sql, "reservations_pkey"),
-        (RESERVATIONS.postgres(&["locked"]).sql, "reservations_pkey"),
+        (RESERVATIONS, "reservations_pkey"),
+        (LOCK_RESERVATIONS, "reservations_pkey"),
         (REFERENCED, "reservations_by_reference"),
         (REQUESTS, "requests_pkey"),
         (DUE, "reservations_due"),
@@ -82,9 +72,10 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (NEWEST, "Backward using reservations_pkey"),
         (MOVEMENTS, "Backward using stock_movements_pkey"),
         (PRUNE, "requests_by_expiry"),
-        (TAKE.postgres(&["keyed", "limited"]).sql, "stock_pkey"),
-        (WRITE.postgres(&all).sql, "stock_pkey"),
-        (WRITE.postgres(&all).sql, "reservations_pkey"),
+        (switched(TAKE), "stock_pkey"),
+        (UPDATE_TOTALS, "stock_pkey"),
+        (UPDATE_ROWS, "stock_pkey"),
+        (UPDATE_RESERVATIONS, "reservations_pkey"),
     ]
 }
 
@@ -120,16 +111,13 @@ async fn plans_of_a_sale_for_tiny_tables_are_right_for_large_ones() {
     let database = Server::shared().await.empty_database().await;
     migrated(database.url()).await;
     database.disable_sequential_scans().await;
-    let write = WRITE.postgres(&["rows", "changed", "confirms"]).sql;
     let sale = [
-        (
-            STOCK_ROWS.postgres(&["locked", "limited"]).sql,
-            "stock_pkey",
-        ),
-        (RESERVATIONS.postgres(&["locked"]).sql, "reservations_pkey"),
+        (LOCK_ROWS, "stock_pkey"),
+        (LOCK_RESERVATIONS, "reservations_pkey"),
         (REQUESTS, "requests_pkey"),
-        (write, "stock_pkey"),
-        (write, "reservations_pkey"),
+        (UPDATE_TOTALS, "stock_pkey"),
+        (UPDATE_ROWS, "stock_pkey"),
+        (UPDATE_RESERVATIONS, "reservations_pkey"),
     ];
     for rows in ["0", "3"] {
         database.psql(&FILL.replace(":rows", rows)).await;

@@ -7,7 +7,7 @@ use stanchion_store::StoreError;
 
 use super::{Pending, Response};
 use crate::StockError;
-use crate::backend::{RowLock, StickyConnection};
+use crate::backend::RowLock;
 use crate::command::{Batch, Command};
 use crate::engine::Engine;
 use crate::locked_rows::LOCK_WAIT;
@@ -27,11 +27,7 @@ enum Next {
 }
 
 /// Decides the commands of a batch and replies to their callers. The parts of a split batch share one deadline.
-pub(super) async fn decide(
-    engine: &Arc<Engine>,
-    connection: &mut StickyConnection,
-    batch: Vec<Pending>,
-) {
+pub(super) async fn decide(engine: &Arc<Engine>, batch: Vec<Pending>) {
     let until = engine.until();
     let mut parts = vec![batch];
     while let Some(part) = parts.pop() {
@@ -47,7 +43,7 @@ pub(super) async fn decide(
         let commands: Vec<Command> = part.iter().map(|one| one.command.clone()).collect();
         let mut batch = engine.batch(commands);
         batch.lock_wait = Some(LOCK_WAIT);
-        let error = match decide_together(engine, connection, batch.clone(), until).await {
+        let error = match decide_together(engine, batch.clone(), until).await {
             Ok(outcomes) => {
                 for (pending, outcome) in part.into_iter().zip(outcomes) {
                     pending.respond(Ok(outcome));
@@ -86,15 +82,14 @@ fn fail(part: Vec<Pending>, error: &StockError) {
 
 async fn decide_together(
     engine: &Engine,
-    connection: &mut StickyConnection,
     batch: Batch,
     until: Duration,
 ) -> Result<Vec<Outcome>, StockError> {
     if batch.commands.len() == 1 {
-        return Ok(vec![atomic::run(engine, connection, batch, until).await?]);
+        return Ok(vec![atomic::run(engine, batch, until).await?]);
     }
     let attempts = Attempts::new(engine, "batched", until);
-    pessimistic::decide(engine, connection, batch, attempts).await
+    pessimistic::decide(engine, batch, attempts).await
 }
 
 async fn next(engine: &Arc<Engine>, error: &StockError, batch: &Batch, until: Duration) -> Next {
