@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use rusqlite::Connection;
 use stanchion_kernel::Uuid;
-use stanchion_store::postgres::query;
+use stanchion_store::postgres::{PgQuery, query};
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Backend, Reserved, Store, StoreError, Tx};
 
@@ -184,6 +184,22 @@ impl Catalog {
         Ok(lock.run_in(tx, |row| row.get("sku")).await?)
     }
 
+    /// Returns the statement of [`Catalog::lock_skus`] that waits for one variant, for a flight on PostgreSQL.
+    pub fn lock_sku_query(&self, sku: &str) -> PgQuery {
+        LOCK.query(&self.store).bind(texts(&[sku])).into_postgres()
+    }
+
+    /// Returns the statement of [`Catalog::statuses`], for a flight on PostgreSQL. It leaves out SKUs without a variant.
+    pub fn statuses_query(skus: &[String]) -> PgQuery<(String, Status)> {
+        query(STATUSES.postgres())
+            .bind(skus)
+            .named("product_statuses")
+            .map(|row| {
+                let row = Row::Postgres(&row);
+                Ok((row.get("sku")?, read_status(&row, "status")?))
+            })
+    }
+
     async fn find_variants(&self, find: Find) -> Result<Vec<FoundVariant>, CatalogError> {
         let query = find.into_query(&self.store);
         let mut found = query.read(&self.store, read_found_variant).await?;
@@ -222,13 +238,10 @@ pub(crate) async fn statuses(
             sqlite.look_up("product_statuses", read).await
         }
         Backend::Postgres(postgres) => {
-            let find = query(STATUSES.postgres()).bind(&skus);
-            let find = find.fetch_all(postgres.pool());
-            let mut found: HashMap<String, Status> = HashMap::new();
-            for row in postgres.timed("product_statuses", find).await? {
-                let row = Row::Postgres(&row);
-                found.insert(row.get("sku")?, read_status(&row, "status")?);
-            }
+            let found = Catalog::statuses_query(&skus)
+                .fetch_all(postgres.pool())
+                .await?;
+            let found: HashMap<String, Status> = found.into_iter().collect();
             Ok(skus.iter().map(|sku| found.get(sku).copied()).collect())
         }
     }

@@ -104,6 +104,11 @@ impl ShopError {
         matches!(self.of_store(), Some(StoreError::Conflict(_)))
     }
 
+    /// Whether another transaction has stored the same id or idempotency key.
+    pub(crate) fn is_duplicate(&self) -> bool {
+        matches!(self.of_store(), Some(StoreError::Duplicate(_)))
+    }
+
     /// Whether a queue was full, or a wait for the database or the stock has timed out.
     pub(crate) fn is_busy(&self) -> bool {
         matches!(self, Self::Stock(StockError::Busy { .. }))

@@ -30,7 +30,7 @@ pub use problems::ShopProblem;
 pub use products::import::{Import, ImportFile, ImportInput};
 pub use products::shop_files::ShopFileQueue;
 pub use products::{Products, WriteOff};
-pub use sales::{KeyLookup, Sales};
+pub use sales::Sales;
 pub use search::Search;
 pub use settings::{
     CachePolicy, CacheSection, CatalogSection, MediaSection, SearchSection, ShopSettings,

@@ -392,6 +392,10 @@ impl Products {
         Ok(statuses)
     }
 
+    pub(crate) fn status_cache(&self) -> &StatusCache {
+        &self.shared.statuses
+    }
+
     fn forget_statuses(&self, variants: &[Variant]) {
         let skus = variants.iter().map(|variant| variant.fields.sku.as_str());
         self.shared.statuses.remove(skus);
@@ -399,8 +403,20 @@ impl Products {
 
     /// Begins a transaction that changes stock.
     pub(crate) async fn begin(&self) -> Result<Tx, StoreError> {
-        let begin =
-            tokio::time::timeout(self.stock.config().deadline, self.shared.host.store.begin());
+        self.within_deadline(self.shared.host.store.begin()).await
+    }
+
+    /// Like [`Products::begin`], for a transaction that starts with a lock, which saves a round trip.
+    pub(crate) async fn begin_with_reads(&self) -> Result<Tx, StoreError> {
+        self.within_deadline(self.shared.host.store.begin_with_reads())
+            .await
+    }
+
+    async fn within_deadline(
+        &self,
+        begin: impl Future<Output = Result<Tx, StoreError>>,
+    ) -> Result<Tx, StoreError> {
+        let begin = tokio::time::timeout(self.stock.config().deadline, begin);
         let busy = || StoreError::Busy("timed out waiting for other changes");
         begin.await.unwrap_or_else(|_| Err(busy()))
     }

@@ -7,18 +7,19 @@ use std::time::Duration;
 use futures_util::TryFutureExt as _;
 use stanchion_catalog::Status;
 use stanchion_kernel::{Author, Uuid};
+use stanchion_stock::command::Action;
 use stanchion_stock::{
     Adjust, Amend, Configure, Confirm, Count, Counted, DefaultThreshold, Fulfill, Line, Lines,
     Location, LocationEdit, Locations, Refusal, Release, Reservation, Reserve, Return, Short,
     State, Stock, StockError, StockRow, Transaction, Transfer,
 };
-use stanchion_store::Tx;
 use stanchion_store::idempotency::IdempotencyKey;
+use stanchion_store::{Backend, Tx};
 
 use crate::error::{ShopError, UnservedLine};
 use crate::products::{ATTEMPTS, Products};
-pub use replays::KeyLookup;
 use replays::Replays;
+pub(crate) use replays::Wanted;
 
 /// Interval at which counts look whether another client still locks their variants.
 const LOCK_POLL: Duration = Duration::from_millis(20);
@@ -42,7 +43,7 @@ impl Sales {
     pub fn new(products: Products) -> Self {
         let stock = products.stock().clone();
         Self {
-            replays: Arc::new(Replays::new(stock.clone())),
+            replays: Arc::new(Replays::new(products.clone())),
             locations: Locations::new(&products.host().store),
             products,
             stock,
@@ -56,6 +57,19 @@ impl Sales {
             stock: self.stock.with_author(author),
             ..self.clone()
         }
+    }
+
+    /// Returns the same service for a request whose [lookup](Sales::look_up) has read its reservation.
+    pub(crate) fn with_seen(&self, seen: Option<Reservation>) -> Self {
+        let mut sales = self.clone();
+        if let Some(seen) = seen {
+            sales.stock = self.stock.with_seen(seen);
+        }
+        sales
+    }
+
+    fn is_on_postgres(&self) -> bool {
+        matches!(self.products.host().store.backend(), Backend::Postgres(_))
     }
 
     /// Returns the locations, for reads.
@@ -120,7 +134,8 @@ impl Sales {
         loop {
             match self.try_change(&sku, &key, change.clone()).await {
                 Err(error)
-                    if (error.is_conflict() || error.is_lost()) && attempts.next().is_some() =>
+                    if (error.is_conflict() || error.is_duplicate() || error.is_lost())
+                        && attempts.next().is_some() =>
                 {
                     tracing::debug!(%error, "retrying a stock change");
                 }
@@ -135,10 +150,20 @@ impl Sales {
         key: &IdempotencyKey,
         change: Change,
     ) -> Result<StockRow, ShopError> {
-        let mut tx = self.products.begin().await?;
+        let mut tx = self.products.begin_with_reads().await?;
         let catalog = self.products.catalog();
-        if !catalog.lock_skus(&mut tx, &[sku], true).await?.is_empty() {
-            let changed = change.apply(&self.stock, Some(&mut tx)).await;
+        let changed = if self.is_on_postgres() {
+            let lock = catalog.lock_sku_query(sku);
+            self.stock
+                .change_behind(&mut tx, lock, change.clone().into_action(), key.clone())
+                .await
+                .transpose()
+        } else if catalog.lock_skus(&mut tx, &[sku], true).await?.is_empty() {
+            None
+        } else {
+            Some(change.clone().apply(&self.stock, Some(&mut tx)).await)
+        };
+        if let Some(changed) = changed {
             // A retry with the same key also gets a refusal again.
             if matches!(changed, Ok(_) | Err(StockError::Refused(_))) {
                 tx.commit().await?;
@@ -190,7 +215,7 @@ impl Sales {
     /// # Errors
     /// Errors of the database; a part of the counts may be stored. An unknown commit is not repeated, because that could undo a shipment.
     pub async fn count(&self, counts: &[Count]) -> Result<Vec<Option<Counted>>, ShopError> {
-        let begin = || self.products.begin().err_into();
+        let begin = || self.products.begin_with_reads().err_into();
         self.count_with(counts, begin).await
     }
 
@@ -414,6 +439,14 @@ impl Change {
         | Self::Transfer(Transfer { sku, key, .. })
         | Self::Configure(Configure { sku, key, .. })) = self;
         (sku, key)
+    }
+
+    fn into_action(self) -> Action {
+        match self {
+            Self::Adjust(adjust) => Action::Adjust(adjust),
+            Self::Transfer(transfer) => Action::Transfer(transfer),
+            Self::Configure(configure) => Action::Configure(configure),
+        }
     }
 
     async fn apply(

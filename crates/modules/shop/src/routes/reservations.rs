@@ -11,6 +11,7 @@ pub(crate) mod update;
 
 use axum::response::Response;
 use stanchion_catalog::normalize_sku;
+use stanchion_kernel::Uuid;
 use stanchion_stock::{Invalid, Line, Lines, Reservation, StockError};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_web::auth::Caller;
@@ -20,7 +21,8 @@ use stanchion_web::problem::Problem;
 use crate::problems::{of_reservation, to_problem};
 use crate::routes::replay::once_in_stock;
 use crate::routes::visibility::can_read_inactive;
-use crate::{Shop, ShopError};
+use crate::sales::Wanted;
+use crate::{Sales, Shop, ShopError};
 
 /// Responds with a reservation and its entity tag.
 fn respond(shop: &Shop, reservation: &Reservation) -> Response {
@@ -36,10 +38,11 @@ fn respond(shop: &Shop, reservation: &Reservation) -> Response {
 async fn step_once(
     shop: &Shop,
     caller: &Caller,
+    id: Uuid,
     key: Option<IdempotencyKey>,
-    step: impl AsyncFnOnce(Option<IdempotencyKey>) -> Result<Reservation, ShopError>,
+    step: impl AsyncFnOnce(Sales, Option<IdempotencyKey>) -> Result<Reservation, ShopError>,
 ) -> Result<Response, Problem> {
-    let change = async |key| match step(key).await {
+    let change = async |key, seen| match step(shop.sales.with_seen(seen), key).await {
         Ok(changed) => Ok(respond(shop, &changed)),
         Err(error) => Err(of_reservation(error, can_read_inactive(caller))),
     };
@@ -47,7 +50,7 @@ async fn step_once(
         let first = Reservation::try_from(outcome).map_err(to_problem)?;
         Ok(respond(shop, &first))
     };
-    once_in_stock(shop, key, change, replay).await
+    once_in_stock(shop, Wanted::new(key, Some(id), None), change, replay).await
 }
 
 /// Checks the lines of a request. Their SKUs are normalized first, so that two encodings of one SKU are a duplicate.

@@ -15,8 +15,8 @@ use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
 use super::step_once;
-use crate::Shop;
 use crate::problems::ConfirmProblems;
+use crate::{Sales, Shop};
 
 /// The paid units of a reservation.
 #[derive(Deserialize, ToSchema)]
@@ -59,14 +59,14 @@ pub(crate) async fn confirm_reservation(
     let lines = input.value.and_then(|input| input.lines);
     let lines = lines.map(super::checked).transpose()?;
     let if_version = required_version(&shop.host, &id.to_string(), &headers)?;
-    let confirm = async |key| {
+    let confirm = async |sales: Sales, key| {
         let confirm = Confirm {
             lines,
             if_version,
             key,
             ..Confirm::default()
         };
-        shop.sales.confirm(id, confirm).await
+        sales.confirm(id, confirm).await
     };
-    step_once(&shop, &caller, key, confirm).await
+    step_once(&shop, &caller, id, key, confirm).await
 }

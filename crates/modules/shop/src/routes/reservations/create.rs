@@ -18,6 +18,7 @@ use crate::Shop;
 use crate::problems::{ReserveProblems, of_reservation};
 use crate::routes::replay::once_in_stock;
 use crate::routes::visibility::can_read_inactive;
+use crate::sales::Wanted;
 
 /// A new reservation.
 #[derive(Deserialize, ToSchema)]
@@ -72,7 +73,8 @@ pub(crate) async fn create_reservation(
     reserve.ttl = input.value.ttl_seconds.map(Duration::from_secs);
     reserve.locations = super::checked_locations(input.value.locations)?;
     reserve.reference = input.value.reference;
-    let change = async |key| {
+    let wanted = Wanted::new(key, None, Some(&reserve.lines));
+    let change = async |key, _| {
         let made = shop.sales.reserve(Reserve { key, ..reserve }).await;
         let made = made.map_err(|error| of_reservation(error, can_read_inactive(&caller)))?;
         Ok(created(&shop, &made))
@@ -83,7 +85,7 @@ pub(crate) async fn create_reservation(
             &shop.sales.replay_reservation(outcome).await?,
         ))
     };
-    once_in_stock(&shop, key, change, replay).await
+    once_in_stock(&shop, wanted, change, replay).await
 }
 
 fn created(shop: &Shop, made: &Reservation) -> Response {

@@ -15,8 +15,8 @@ use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
 use super::step_once;
-use crate::Shop;
 use crate::problems::FulfillProblems;
+use crate::{Sales, Shop};
 
 /// A shipment.
 #[derive(Default, Deserialize, ToSchema)]
@@ -69,8 +69,7 @@ pub(crate) async fn fulfill_reservation(
     let FulfillInput { lines, location } = input.value.unwrap_or_default();
     let lines = lines.map(super::checked).transpose()?;
     let if_version = required_version(&shop.host, &target, &headers)?;
-    let sales = shop.sales.by(caller.author());
-    let fulfill = async |key| {
+    let fulfill = async |sales: Sales, key| {
         let fulfill = Fulfill {
             lines,
             location,
@@ -78,7 +77,7 @@ pub(crate) async fn fulfill_reservation(
             key,
             ..Fulfill::default()
         };
-        sales.fulfill(id, fulfill).await
+        sales.by(caller.author()).fulfill(id, fulfill).await
     };
-    step_once(&shop, &caller, Some(key), fulfill).await
+    step_once(&shop, &caller, id, Some(key), fulfill).await
 }

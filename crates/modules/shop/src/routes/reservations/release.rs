@@ -14,8 +14,8 @@ use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
 use super::step_once;
-use crate::Shop;
 use crate::problems::ReleaseProblems;
+use crate::{Sales, Shop};
 
 /// An empty object.
 #[derive(Deserialize, ToSchema)]
@@ -51,7 +51,11 @@ pub(crate) async fn release_reservation(
     let target = id.to_string();
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
     let if_version = required_version(&shop.host, &id.to_string(), &headers)?;
-    let sales = shop.sales.by(caller.author());
-    let release = async |key| sales.release(id, Release { if_version, key }).await;
-    step_once(&shop, &caller, key, release).await
+    let release = async |sales: Sales, key| {
+        sales
+            .by(caller.author())
+            .release(id, Release { if_version, key })
+            .await
+    };
+    step_once(&shop, &caller, id, key, release).await
 }

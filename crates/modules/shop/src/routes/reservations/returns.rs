@@ -14,8 +14,8 @@ use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
 use super::step_once;
-use crate::Shop;
 use crate::problems::ReturnProblems;
+use crate::{Sales, Shop};
 
 /// Shipped units that came back. It has either a `location` or `"restock": false`.
 #[derive(Deserialize, ToSchema)]
@@ -71,15 +71,14 @@ pub(crate) async fn return_reservation(
     }
     let lines = super::checked(lines)?;
     let if_version = required_version(&shop.host, &target, &headers)?;
-    let sales = shop.sales.by(caller.author());
-    let take_return = async |key| {
+    let take_return = async |sales: Sales, key| {
         let returned = Return {
             lines,
             location,
             if_version,
             key,
         };
-        sales.take_return(id, returned).await
+        sales.by(caller.author()).take_return(id, returned).await
     };
-    step_once(&shop, &caller, key, take_return).await
+    step_once(&shop, &caller, id, key, take_return).await
 }

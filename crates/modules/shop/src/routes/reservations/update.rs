@@ -20,6 +20,7 @@ use crate::Shop;
 use crate::problems::{AmendProblems, of_reservation};
 use crate::routes::replay::once_in_stock;
 use crate::routes::visibility::can_read_inactive;
+use crate::sales::Wanted;
 
 /// Changes of a reservation. Missing fields keep their values.
 #[derive(Deserialize, ToSchema)]
@@ -84,7 +85,8 @@ pub(crate) async fn update_reservation(
         .map(super::checked_locations)
         .transpose()?;
     let ttl = input.value.ttl_seconds.map(Duration::from_secs);
-    let change = async |key| {
+    let wanted = Wanted::new(key, Some(id), lines.as_ref());
+    let change = async |key, seen| {
         let amend = Amend {
             lines,
             locations,
@@ -92,7 +94,7 @@ pub(crate) async fn update_reservation(
             if_version,
             key,
         };
-        let amended = shop.sales.amend(id, amend).await;
+        let amended = shop.sales.with_seen(seen).amend(id, amend).await;
         let amended = amended.map_err(|error| of_reservation(error, can_read_inactive(&caller)))?;
         Ok(respond(&shop, &amended))
     };
@@ -102,5 +104,5 @@ pub(crate) async fn update_reservation(
             &shop.sales.replay_reservation(outcome).await?,
         ))
     };
-    once_in_stock(&shop, key, change, replay).await
+    once_in_stock(&shop, wanted, change, replay).await
 }

@@ -15,6 +15,7 @@ use crate::availability::Supply;
 use crate::problems::to_problem;
 use crate::routes::replay::once_in_stock;
 use crate::routes::visibility::can_read;
+use crate::sales::Wanted;
 use crate::{Availability, Shop, ShopError};
 
 /// Number of variants that are read at once. Each can be large.
@@ -193,9 +194,9 @@ pub(super) async fn change_once(
     change: impl AsyncFnOnce(Option<IdempotencyKey>) -> Result<StockRow, Problem>,
 ) -> Result<Response, Problem> {
     let respond = |row| StockView::from(row).respond(shop);
-    let change = async |key| change(key).await.map(respond);
+    let change = async |key, _| change(key).await.map(respond);
     let replay = async |outcome| StockRow::try_from(outcome).map(respond).map_err(to_problem);
-    once_in_stock(shop, key, change, replay).await
+    once_in_stock(shop, Wanted::new(key, None, None), change, replay).await
 }
 
 impl From<StockRow> for StockView {
