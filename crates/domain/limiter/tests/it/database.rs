@@ -18,6 +18,7 @@ use stanchion_limiter::conformance::{
 use stanchion_limiter::operation::{Operation, Response};
 use stanchion_limiter::registration::Registration;
 use stanchion_limiter::{Limit, LimiterError, Rate, ServerCount};
+use stanchion_store::postgres::{query, query_as};
 use stanchion_store::{Backend as Kind, Store, StoreError};
 use stanchion_testkit::{Postgres, PostgresOptions, assert_matches, eventually};
 
@@ -55,12 +56,12 @@ async fn move_back(store: &Store, by_us: i64) {
             sqlite.write_unhinted("age", age).await.expect("aged");
         }
         Kind::Postgres(postgres) => {
-            let rows = sqlx::query_as("SELECT id, state FROM stanchion_limiter.buckets");
+            let rows = query_as("SELECT id, state FROM stanchion_limiter.buckets");
             let rows: Vec<(Vec<u8>, Vec<u8>)> =
                 rows.fetch_all(postgres.pool()).await.expect("rows");
             for (id, state) in rows {
                 let update = "UPDATE stanchion_limiter.buckets SET state = $2 WHERE id = $1";
-                let update = sqlx::query(update).bind(id).bind(earlier(state, by_us));
+                let update = query(update).bind(id).bind(earlier(state, by_us));
                 update.execute(postgres.pool()).await.expect("aged");
             }
         }

@@ -2,6 +2,7 @@
 
 use rusqlite::Connection;
 use stanchion_limiter::registry::MIGRATIONS;
+use stanchion_store::postgres::query;
 use stanchion_store::{Backend, Store, StoreError};
 
 /// Opens a database and creates its tables.
@@ -21,7 +22,7 @@ pub(crate) async fn execute(store: &Store, on_sqlite: &'static str, on_postgres:
             sqlite.write_unhinted("test", run).await.expect("executed");
         }
         Backend::Postgres(postgres) => {
-            let run = sqlx::query(on_postgres).execute(postgres.pool());
+            let run = query(on_postgres).execute(postgres.pool());
             run.await.expect("executed");
         }
     }

@@ -1,6 +1,7 @@
 //! Indexes that serve the statements about buckets.
 
 use stanchion_store::Backend;
+use stanchion_store::postgres::{query, query_scalar};
 use stanchion_testkit::SqliteFile;
 use stanchion_testkit::{Plan, Postgres as Server};
 
@@ -41,7 +42,8 @@ async fn every_statement_about_buckets_is_served_by_an_index_on_postgres() {
     database.psql("VACUUM ANALYZE").await;
     for (sql, index) in [
         (postgres::LOAD, "buckets_pkey"),
-        (postgres::SAVE, "buckets_pkey"),
+        (postgres::UPDATE, "buckets_pkey"),
+        (postgres::INSERT, "buckets_pkey"),
         (postgres::PRUNE, "buckets_full_at"),
     ] {
         let plan = database.plan(sql, Plan::Generic).await;
@@ -59,14 +61,14 @@ async fn a_server_that_stops_in_a_transaction_keeps_its_locks_for_a_second_on_po
         panic!("PostgreSQL")
     };
     let mut transaction = pool.begin().await.unwrap();
-    let load = sqlx::query(postgres::LOAD).bind(vec![b"limit:new".as_slice()]);
-    load.fetch_all(&mut *transaction).await.unwrap();
+    let load = query(postgres::LOAD).bind(vec![b"limit:new".as_slice()]);
+    load.fetch_all(&mut transaction).await.unwrap();
     for (setting, value) in [
         ("lock_timeout", "250ms"),
         ("idle_in_transaction_session_timeout", "1s"),
     ] {
-        let shown = sqlx::query_scalar("SELECT current_setting($1)").bind(setting);
-        let shown: String = shown.fetch_one(&mut *transaction).await.unwrap();
+        let shown = query_scalar("SELECT current_setting($1)").bind(setting);
+        let shown: String = shown.fetch_one(&mut transaction).await.unwrap();
         assert_eq!(shown, value, "{setting}");
     }
 }

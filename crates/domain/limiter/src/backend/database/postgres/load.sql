@@ -1,5 +1,5 @@
 -- Locks the buckets that exist, in the order of their ids. The clock is read after each lock, because a writer that held one may
--- have stored a later moment. The timeouts are set in the same statement, because a statement of its own would cost a round trip.
+-- have stored a later moment. The timeouts are set in the same statement, which costs less than one of their own.
 -- A server that stops within the transaction keeps the locks until the second timeout.
 WITH locked AS MATERIALIZED (
     SELECT id, state FROM stanchion_limiter.buckets
