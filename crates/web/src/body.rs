@@ -159,7 +159,7 @@ pub(crate) async fn next_data(
 }
 
 /// Reads a body that needs no limits: a response of this server, or a request that the middleware has read.
-pub(crate) async fn collect(body: Body) -> Result<Bytes, Problem> {
+pub async fn collect(body: Body) -> Result<Bytes, Problem> {
     let collected = body
         .collect()
         .await

@@ -26,7 +26,9 @@ pub use job_store::{
     Requeue, RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow,
     SkipReason, Summary, TOPIC, Throughput,
 };
-pub use queue::{Claim, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Verdict};
+pub use queue::{
+    Claim, CompletionReport, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Verdict,
+};
 pub use sqlite::cancel_offline;
 
 /// Tables of this crate. They require those of `stanchion-store`.

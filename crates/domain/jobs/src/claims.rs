@@ -8,7 +8,7 @@ use stanchion_store::StoreError;
 
 use crate::backend::{Claim, Holder, JobStore, RescueRules, Verdict};
 use crate::ending::poisoned;
-use crate::model::{Claimed, QueueName, Settlement};
+use crate::model::{Claimed, Kind, QueueName, Settlement};
 use crate::observe;
 use crate::share::Shares;
 
@@ -82,10 +82,39 @@ impl Claims<'_> {
         &self,
         (max_jobs, starts): (u32, bool),
         holder: impl Fn() -> Holder,
-        mut take: impl FnMut(Vec<Claimed>),
+        take: impl FnMut(Vec<Claimed>),
     ) -> Result<bool, StoreError> {
+        let call = |claim| async { self.job_store.claim(claim).await.map(Some) };
+        let is_filled = self
+            .claim_by(call, (max_jobs, starts), holder, take)
+            .await?;
+        Ok(is_filled == Some(true))
+    }
+
+    /// Like [`Claims::claim`], for jobs that start at once. Returns `None` if suspects or parked jobs of these kinds may come first.
+    pub(crate) async fn try_claim(
+        &self,
+        max_jobs: u32,
+        kinds: &[Kind],
+        holder: impl Fn() -> Holder,
+        take: impl FnMut(Vec<Claimed>),
+    ) -> Result<Option<bool>, StoreError> {
+        let call = |claim| self.job_store.try_claim(claim, kinds);
+        self.claim_by(call, (max_jobs, true), holder, take).await
+    }
+
+    async fn claim_by<F>(
+        &self,
+        call: impl Fn(Claim) -> F,
+        (max_jobs, starts): (u32, bool),
+        holder: impl Fn() -> Holder,
+        mut take: impl FnMut(Vec<Claimed>),
+    ) -> Result<Option<bool>, StoreError>
+    where
+        F: Future<Output = Result<Option<Vec<Claimed>>, StoreError>>,
+    {
         if self.queues.is_empty() {
-            return Ok(false);
+            return Ok(None);
         }
         let shares = || self.shares.lock().unwrap_or_else(PoisonError::into_inner);
         let mut left = max_jobs;
@@ -100,17 +129,19 @@ impl Claims<'_> {
                 max_jobs: left,
                 starts,
             };
-            let claimed = self.job_store.claim(claim).await?;
+            let Some(claimed) = call(claim).await? else {
+                return Ok(None);
+            };
             let now = self.clock.monotonic();
             observe::claimed(now.saturating_sub(began), &claimed);
             let more = shares().record(&request, &claimed, now);
             let is_filled = claimed.len() >= left as usize;
             take(claimed);
             if is_filled || more == 0 {
-                return Ok(is_filled);
+                return Ok(Some(is_filled));
             }
             left = more;
         }
-        Ok(false)
+        Ok(Some(false))
     }
 }

@@ -256,9 +256,14 @@ impl RemoteWorkers {
         let mut listener = inner.job_store.listen();
         let wait = request.wait.min(inner.config.longest_wait);
         let until = inner.clock.monotonic().saturating_add(wait);
-        self.unpark(request).await?;
+        let mut kinds = request.kinds.as_slice();
+        if kinds.is_empty() {
+            self.unpark_all_kinds(&request.queue).await?;
+        }
         loop {
-            let (claimed, poll) = self.claim_now(request).await?;
+            let (claimed, poll) = self.claim_now(request, kinds).await?;
+            // Parked jobs return only once for each request.
+            kinds = &[];
             let left = until.saturating_sub(inner.clock.monotonic());
             if !claimed.is_empty() || left.is_zero() || inner.stop.is_cancelled() {
                 return Ok(claimed);
@@ -271,15 +276,10 @@ impl RemoteWorkers {
         }
     }
 
-    /// Returns parked jobs to the queue that the worker may know.
-    async fn unpark(&self, request: &ClaimRequest) -> Result<(), JobsError> {
+    /// Returns parked jobs to the queue for a worker that names no kinds, unless that was done recently.
+    async fn unpark_all_kinds(&self, queue: &QueueName) -> Result<(), JobsError> {
         let job_store = &self.0.job_store;
-        let queue = &request.queue;
-        if !request.kinds.is_empty() {
-            job_store
-                .unpark(vec![queue.clone()], request.kinds.clone(), MAX_UNPARKED)
-                .await?;
-        } else if self.state(queue).begins_unpark(self.0.clock.monotonic()) {
+        if self.state(queue).begins_unpark(self.0.clock.monotonic()) {
             // Each kind gets a part, because the jobs of one kind may be parked again each time.
             let kinds = job_store
                 .parked_kinds(queue.clone(), MAX_KINDS as u32)
@@ -294,10 +294,12 @@ impl RemoteWorkers {
         Ok(())
     }
 
-    /// Claims suspects if it is their turn, or otherwise jobs by their shares. Also returns the time until the next try.
+    /// Claims suspects if it is their turn, or otherwise jobs by their shares, including parked ones of these kinds. Also returns the time
+    /// until the next try.
     async fn claim_now(
         &self,
         request: &ClaimRequest,
+        kinds: &[Kind],
     ) -> Result<(Vec<Claimed>, Duration), JobsError> {
         let config = &self.0.config;
         let state = self.state(&request.queue);
@@ -312,6 +314,19 @@ impl RemoteWorkers {
         let max_jobs = request.max_jobs.min(MAX_CLAIM);
         let mut claimed = Vec::new();
         let holder = || self.holder(request);
+        // Most queues have neither suspects nor parked jobs, and then one call is enough.
+        let tried = claims
+            .try_claim(max_jobs, kinds, holder, |jobs| claimed.extend(jobs))
+            .await;
+        if !claimed.is_empty() || tried?.is_some() {
+            return Ok((claimed, config.poll));
+        }
+        if !kinds.is_empty() {
+            self.0
+                .job_store
+                .unpark(vec![request.queue.clone()], kinds.to_vec(), MAX_UNPARKED)
+                .await?;
+        }
         let has_suspects = claims
             .claim_suspects(max_jobs, holder, |job| claimed.push(job))
             .await;

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use stanchion_kernel::Timestamp;
 use stanchion_store::{Listener, StoreError, Transaction};
 
-use super::queue::{Claim, Heartbeat, Holder, LeaseStatus, QueueDepth, Verdict};
+use super::queue::{Claim, CompletionReport, Heartbeat, Holder, LeaseStatus, QueueDepth, Verdict};
 use crate::error::JobsError;
 use crate::model::{
     Args, Claimed, Enqueued, Fence, InputHash, JobId, JobRow, Kind, NewJob, Policy, Priority,
@@ -60,6 +60,19 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// The result can therefore be shorter than the quota although more jobs are due.
     async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError>;
 
+    /// Claims as [`JobStore::claim`] does, unless the queues have a due suspect or a parked job of one of these kinds. That is rare, so
+    /// this saves the round trips of [`JobStore::has_suspected`] and [`JobStore::unpark`].
+    ///
+    /// After `None` nothing has changed, and the caller makes the separate calls. That is the default, which suits an embedded database.
+    async fn try_claim(
+        &self,
+        claim: Claim,
+        kinds: &[Kind],
+    ) -> Result<Option<Vec<Claimed>>, StoreError> {
+        let _ = (claim, kinds);
+        Ok(None)
+    }
+
     /// Renews leases until `lease` from now, and stores progress. Returns one status for each heartbeat, in the same order.
     ///
     /// If a transaction of the holder has locked the job, the status is [`LeaseStatus::Held`] and a later call renews the
@@ -89,6 +102,19 @@ pub trait JobStore: Send + Sync + fmt::Debug {
         Ok(verdicts.into_iter().map(Some).collect())
     }
 
+    /// Completes jobs and returns their attempts, in any order. This saves the round trip of [`JobStore::running`]. Of several reports
+    /// with one fence, only the first counts.
+    ///
+    /// It skips expired fences, locked jobs and jobs outside of a report's queues, for which the caller makes the separate calls. The
+    /// default skips all jobs, which suits an embedded database.
+    async fn try_complete(
+        &self,
+        reports: Vec<CompletionReport>,
+    ) -> Result<Vec<RunningAttempt>, StoreError> {
+        let _ = reports;
+        Ok(Vec::new())
+    }
+
     /// Number of jobs by queue and priority. Queues without unfinished jobs or dead letters are omitted. All but running
     /// jobs are counted up to `count_to`.
     async fn depth(&self, count_to: u32) -> Result<Vec<QueueDepth>, StoreError>;
@@ -98,6 +124,8 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     async fn reopen(&self, call_timeout: Duration) -> Result<Arc<dyn JobStore>, StoreError>;
 
     /// Enqueues jobs as [`JobStore::enqueue`] does, in the caller's transaction. The jobs exist once it commits.
+    ///
+    /// On PostgreSQL, jobs without a unique key can travel with the next statement or the commit, which then reports their errors.
     async fn enqueue_in(
         &self,
         tx: &mut dyn Transaction,

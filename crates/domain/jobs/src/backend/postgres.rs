@@ -16,13 +16,15 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Connection, Listener, Postgres, Store, StoreError, Transaction};
+use stanchion_store::postgres::{Connection, Flight, query, query_scalar};
+use stanchion_store::{Listener, Postgres, Store, StoreError, Transaction};
 
 use super::ending::needs_hint;
 use super::{
-    Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, MAX_SCHEDULES,
-    MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules, RescueScope, Rescued,
-    Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary, Throughput, Verdict, row,
+    Cancelled, Changed, Claim, CompletionReport, Filter, Heartbeat, Holder, JobStore, LeaseStatus,
+    MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules, RescueScope,
+    Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary, Throughput, Verdict,
+    row,
 };
 use crate::error::JobsError;
 use crate::model::{
@@ -78,7 +80,8 @@ impl PostgresJobs {
     where
         F: Future<Output = Result<T, StoreError>>,
     {
-        self.commit(name, self.postgres.write(run)).await
+        let write = async { run(self.postgres.acquire_for_writes().await?).await };
+        self.commit(name, write).await
     }
 
     /// Runs statements that end with a commit.
@@ -88,6 +91,23 @@ impl PostgresJobs {
         run: impl Future<Output = Result<T, StoreError>>,
     ) -> Result<T, StoreError> {
         self.postgres.timed_commit(name, run).await
+    }
+
+    /// Implements [`JobStore::claim`], and with `kinds` [`JobStore::try_claim`].
+    async fn claim_from_cursors(
+        &self,
+        claim: &Claim,
+        kinds: Option<&[Kind]>,
+    ) -> Result<Option<Vec<Claimed>>, StoreError> {
+        let indexes = claim.quotas.iter().map(claim::queue_priority);
+        let indexes = indexes.map(Index::Waiting).collect();
+        let run = |starts: Vec<Position>| {
+            self.write("jobs_claim", async move |mut connection| {
+                let found = claim::claim(&mut connection, claim, kinds, &starts).await?;
+                Ok(found.unzip())
+            })
+        };
+        self.ranges.scan(indexes, run).await
     }
 
     /// Notifies workers if there may be jobs to claim.
@@ -114,9 +134,14 @@ impl JobStore for PostgresJobs {
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
         let is_due = jobs.iter().any(|job| job.run_at == RunAt::Now);
         let enqueue = || async {
+            if let Some((insert, enqueued)) = enqueue::without_unique_keys(&jobs) {
+                let connection = self.postgres.acquire_for_writes().await?;
+                committed(insert.execute(connection).await)?;
+                return Ok(enqueued);
+            }
             let mut tx = self.postgres.begin().await?;
             let enqueued = enqueue::enqueue(&mut tx, &jobs, Wait::Brief).await?;
-            self.postgres.commit(tx).await?;
+            tx.commit().await?;
             Ok(enqueued)
         };
         // An application's transaction can hold a unique key for long. Duplicates that waited for it in the database would take all
@@ -138,15 +163,18 @@ impl JobStore for PostgresJobs {
     }
 
     async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError> {
-        let claim = &claim;
-        let indexes = claim.quotas.iter().map(claim::queue_priority);
-        let indexes = indexes.map(Index::Waiting).collect();
-        let run = |starts: Vec<Position>| {
-            self.write("jobs_claim", async move |mut connection| {
-                claim::claim(&mut connection, claim, &starts).await
-            })
-        };
-        self.ranges.scan(indexes, run).await
+        Ok(self
+            .claim_from_cursors(&claim, None)
+            .await?
+            .unwrap_or_default())
+    }
+
+    async fn try_claim(
+        &self,
+        claim: Claim,
+        kinds: &[Kind],
+    ) -> Result<Option<Vec<Claimed>>, StoreError> {
+        self.claim_from_cursors(&claim, Some(kinds)).await
     }
 
     async fn renew(
@@ -182,11 +210,23 @@ impl JobStore for PostgresJobs {
         Ok(verdicts)
     }
 
+    async fn try_complete(
+        &self,
+        reports: Vec<CompletionReport>,
+    ) -> Result<Vec<RunningAttempt>, StoreError> {
+        self.write("jobs_settle", async |mut connection| {
+            settle::complete(&mut connection, reports).await
+        })
+        .await
+    }
+
     async fn depth(&self, count_to: u32) -> Result<Vec<QueueDepth>, StoreError> {
         let known = &self.ranges.queues();
         let count = |starts: Vec<Position>| {
             self.read("jobs_depth", async move |mut connection| {
-                depth::depth(&mut connection, known, start_time(&starts), count_to).await
+                let (depths, ends) =
+                    depth::depth(&mut connection, known, start_time(&starts), count_to).await?;
+                Ok((depths, Some(ends)))
             })
         };
         self.ranges.scan(vec![Index::Running], count).await
@@ -271,7 +311,7 @@ impl JobStore for PostgresJobs {
                 if !rules.is_in_time(began, clock.monotonic()) {
                     // A dropped transaction would keep its locks for a moment, and the next rescue would skip the jobs.
                     tx.rollback().await?;
-                    return Ok((None, Vec::new()));
+                    return Ok((None, Some(Vec::new())));
                 }
                 let end = (lost.len() < limit as usize).then_some(End {
                     index: Index::Expired,
@@ -279,8 +319,8 @@ impl JobStore for PostgresJobs {
                     is_complete: true,
                 });
                 let rescued = settle::rescue(&mut tx, clock, lost).await?;
-                self.postgres.commit(tx).await?;
-                Ok((Some(rescued), end.into_iter().collect()))
+                tx.commit().await?;
+                Ok((Some(rescued), Some(end.into_iter().collect())))
             })
         };
         let rescued = self.ranges.scan(vec![Index::Expired], run).await?;
@@ -324,7 +364,7 @@ impl JobStore for PostgresJobs {
             self.write("jobs_prolong", async move |mut connection| {
                 let from = start_time(&starts);
                 let prolonged = settle::prolong(&mut connection, from, lease, limit).await?;
-                Ok((prolonged, Vec::new()))
+                Ok((prolonged, Some(Vec::new())))
             })
         };
         self.ranges.scan(vec![Index::Expired], run).await
@@ -430,9 +470,9 @@ impl JobStore for PostgresJobs {
 
     async fn requeue(&self, requeue: Requeue) -> Result<Changed, StoreError> {
         let run = async {
-            let mut tx = self.postgres.begin().await?;
+            let mut tx = self.postgres.begin_with_reads().await?;
             let requeued = requeue::requeue(&mut tx, &requeue).await?;
-            self.postgres.commit(tx).await?;
+            tx.commit().await?;
             Ok(requeued)
         };
         let requeued = self.commit("jobs_requeue", run).await?;
@@ -455,13 +495,13 @@ impl JobStore for PostgresJobs {
     ) -> Result<Option<Enqueued>, StoreError> {
         let run = async {
             let mut tx = self.postgres.begin().await?;
-            let fire = sqlx::query(FIRE).bind(schedule).bind(tick.to_datetime());
-            if fire.execute(&mut *tx).await?.rows_affected() == 0 {
+            let fire = query(FIRE).bind(schedule).bind(tick.to_datetime());
+            if fire.execute(&mut tx).await? == 0 {
                 return Ok(None);
             }
             let enqueued =
                 enqueue::enqueue(&mut tx, std::slice::from_ref(&job), Wait::Usual).await?;
-            self.postgres.commit(tx).await?;
+            tx.commit().await?;
             Ok(enqueued.first().copied())
         };
         let fired = self.commit("jobs_fire", run).await?;
@@ -475,9 +515,9 @@ impl JobStore for PostgresJobs {
         replaces: Option<String>,
     ) -> Result<Option<Timestamp>, StoreError> {
         self.commit("jobs_put_schedule", async {
-            let mut tx = self.postgres.begin().await?;
-            sqlx::query(LOCK_SCHEDULES).execute(&mut *tx).await?;
-            let put = sqlx::query_scalar(PUT_SCHEDULE)
+            let mut tx = self.postgres.begin_with_reads().await?;
+            query(LOCK_SCHEDULES).execute(&mut tx).await?;
+            let put = query_scalar(PUT_SCHEDULE)
                 .bind(row.name)
                 .bind(row.definition)
                 .bind(row.producer)
@@ -485,8 +525,9 @@ impl JobStore for PostgresJobs {
                 .bind(i64::from(MAX_SCHEDULES))
                 .bind(i64::from(MAX_SCHEDULES_PER_PRODUCER))
                 .bind(replaces);
-            let fired = put.fetch_optional(&mut *tx).await?;
-            self.postgres.commit(tx).await?;
+            let mut writes = Flight::new();
+            let fired = writes.add(put);
+            let fired = tx.commit_with(writes).await?.optional(fired)?;
             Ok(fired.map(Timestamp::from_datetime))
         })
         .await
@@ -494,7 +535,7 @@ impl JobStore for PostgresJobs {
 
     async fn schedules(&self) -> Result<Vec<ScheduleRow>, StoreError> {
         self.read("jobs_schedules", async |mut connection| {
-            let rows = sqlx::query(SCHEDULES).fetch_all(&mut *connection).await?;
+            let rows = query(SCHEDULES).fetch_all(&mut connection).await?;
             rows.iter().map(row::schedule).collect()
         })
         .await
@@ -502,8 +543,8 @@ impl JobStore for PostgresJobs {
 
     async fn delete_schedule(&self, name: String, of: Option<String>) -> Result<bool, StoreError> {
         self.write("jobs_delete_schedule", async |mut connection| {
-            let delete = sqlx::query(DELETE_SCHEDULE).bind(name).bind(of);
-            Ok(committed(delete.execute(&mut *connection).await)?.rows_affected() > 0)
+            let delete = query(DELETE_SCHEDULE).bind(name).bind(of);
+            Ok(committed(delete.execute(&mut connection).await)? > 0)
         })
         .await
     }

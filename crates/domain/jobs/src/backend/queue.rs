@@ -1,8 +1,9 @@
 //! Arguments and results of claims, renewals and counts.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use crate::model::{Fence, LeaseId, Priority, Progress, QueueName, Worker};
+use crate::model::{Fence, JobResult, LeaseId, Priority, Progress, QueueName, Worker};
 
 /// Owner and duration of a new lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +47,17 @@ pub enum Verdict {
     Held,
     /// Another worker holds the job, or it has ended. Nothing was changed.
     Lost,
+}
+
+/// A remote worker's report that a job is done.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CompletionReport {
+    /// Fence of the attempt.
+    pub fence: Fence,
+    /// Result of the job.
+    pub result: Option<JobResult>,
+    /// Queues on whose jobs the worker may report; `None` for all.
+    pub within: Option<Arc<[QueueName]>>,
 }
 
 /// Request to renew the lease of a job.

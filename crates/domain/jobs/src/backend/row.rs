@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use rusqlite::types::FromSql;
-use sqlx::postgres::PgRow;
-use sqlx::{Decode, Postgres, Row as _, Type};
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::postgres::{Decode, PgRow};
 use stanchion_store::{StoreError, StoredTime};
 
 use super::ending::Ending;
@@ -30,9 +29,9 @@ pub(super) trait Row {
 }
 
 /// A type that both drivers can read.
-pub(super) trait Value: FromSql + Type<Postgres> + for<'r> Decode<'r, Postgres> {}
+pub(super) trait Value: FromSql + for<'r> Decode<'r> {}
 
-impl<T: FromSql + Type<Postgres> + for<'r> Decode<'r, Postgres>> Value for T {}
+impl<T: FromSql + for<'r> Decode<'r>> Value for T {}
 
 impl Row for rusqlite::Row<'_> {
     fn value<T: Value>(&self, at: usize) -> Result<T, StoreError> {
@@ -54,15 +53,15 @@ impl Row for rusqlite::Row<'_> {
 
 impl Row for PgRow {
     fn value<T: Value>(&self, at: usize) -> Result<T, StoreError> {
-        Ok(self.try_get(at)?)
+        self.try_get(at)
     }
 
     fn text(&self, at: usize) -> Result<&str, StoreError> {
-        self.try_get_raw(at)?.as_str().map_err(corrupt)
+        self.try_get(at)
     }
 
     fn id(&self, at: usize) -> Result<Option<Uuid>, StoreError> {
-        Ok(self.try_get(at)?)
+        self.try_get(at)
     }
 
     fn time(&self, at: usize) -> Result<Option<Timestamp>, StoreError> {
@@ -136,7 +135,8 @@ impl<'r, R: Row> Columns<'r, R> {
     }
 
     pub(super) fn input(&mut self) -> Result<InputHash, StoreError> {
-        Ok(InputHash(self.next()?))
+        let bytes: Vec<u8> = self.next()?;
+        Ok(InputHash(bytes.as_slice().try_into().map_err(corrupt)?))
     }
 
     fn duration(&mut self) -> Result<Duration, StoreError> {

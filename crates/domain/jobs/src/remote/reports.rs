@@ -1,18 +1,19 @@
 //! Reports of remote workers. Concurrent reports share their statements and their commit, and each has its own result.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
-use stanchion_kernel::{Clock, Entropy};
+use stanchion_kernel::{Clock, Entropy, Timestamp};
 use stanchion_store::{Batcher, StoreError};
 
 use crate::backend::{
-    Heartbeat, JobStore, LeaseStatus, RescueRules, RunningAttempt, Verdict, is_rejection,
+    CompletionReport, Heartbeat, JobStore, LeaseStatus, RescueRules, RunningAttempt, Verdict,
+    is_rejection,
 };
 use crate::ending::{AttemptEnd, Decision};
-use crate::model::{Fence, QueueName, Settlement};
+use crate::model::{Fence, Outcome, QueueName, Settlement};
 use crate::observe;
 
 /// Number of reports from which on a batch is full.
@@ -120,7 +121,50 @@ fn interrupted() -> StoreError {
     StoreError::CommitUnknown("the batch of a report ended early".to_owned())
 }
 
+/// Ends attempts. A batch that has only completions usually needs one call, because their outcome does not depend on the job.
 async fn end_all(parts: Parts, ends: Vec<Report>) -> Vec<Settled> {
+    let Some(completions) = ends.iter().map(completion).collect() else {
+        return decide_and_settle(&parts, &ends).await;
+    };
+    let attempts = match parts.job_store.try_complete(completions).await {
+        Ok(attempts) => attempts,
+        Err(error) if ends.len() > 1 && is_rejection(&error) => Vec::new(),
+        Err(error) => return vec![Err(error); ends.len()],
+    };
+    let now = parts.clock.now();
+    let mut completed = HashSet::new();
+    for attempt in attempts {
+        observe_end(&attempt, &Outcome::Completed(None), now);
+        completed.insert(attempt.fence);
+    }
+    let mut results = vec![Ok(Some(Verdict::Held)); ends.len()];
+    let (places, skipped): (Vec<usize>, Vec<Report>) = ends
+        .into_iter()
+        .enumerate()
+        .filter(|(_, report)| !completed.remove(&report.0))
+        .unzip();
+    if !skipped.is_empty() {
+        let settled = decide_and_settle(&parts, &skipped).await;
+        for (place, result) in places.into_iter().zip(settled) {
+            results[place] = result;
+        }
+    }
+    results
+}
+
+fn completion(report: &Report) -> Option<CompletionReport> {
+    let (fence, AttemptEnd::Returned(Ok(result)), Reach(within)) = &**report else {
+        return None;
+    };
+    Some(CompletionReport {
+        fence: *fence,
+        result: result.clone(),
+        within: within.clone(),
+    })
+}
+
+/// Reads the attempts, decides their outcomes by their policies, and stores those.
+async fn decide_and_settle(parts: &Parts, ends: &[Report]) -> Vec<Settled> {
     let fences: Vec<Fence> = ends.iter().map(|report| report.0).collect();
     let running = match running(&*parts.job_store, fences).await {
         Ok(running) => running,
@@ -152,15 +196,7 @@ async fn end_all(parts: Parts, ends: Vec<Report>) -> Vec<Settled> {
     for (settlement, verdict) in settlements.iter().zip(&verdicts) {
         if let (Ok(Some(Verdict::Held)), Some(attempt)) = (verdict, running.get(&settlement.fence))
         {
-            let queue = (&attempt.queue, attempt.priority);
-            let ran = attempt.started_at.map(|started_at| now.since(started_at));
-            observe::settled(
-                queue,
-                &settlement.outcome,
-                ran,
-                now.since(attempt.created_at),
-                attempt.published_at.map(|at| attempt.created_at.since(at)),
-            );
+            observe_end(attempt, &settlement.outcome, now);
         }
     }
     let mut verdicts = verdicts.into_iter();
@@ -169,6 +205,16 @@ async fn end_all(parts: Parts, ends: Vec<Report>) -> Vec<Settled> {
         verdict.flatten().unwrap_or(Ok(Some(Verdict::Lost)))
     };
     ends.iter().map(verdict).collect()
+}
+
+fn observe_end(attempt: &RunningAttempt, outcome: &Outcome, now: Timestamp) {
+    observe::settled(
+        (&attempt.queue, attempt.priority),
+        outcome,
+        attempt.started_at.map(|started_at| now.since(started_at)),
+        now.since(attempt.created_at),
+        attempt.published_at.map(|at| attempt.created_at.since(at)),
+    );
 }
 
 async fn renew_all(

@@ -6,6 +6,7 @@ use stanchion_jobs::backend::RescueRules;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Args, JobId, Kind, NewJob, State};
 use stanchion_store::TxKind;
+use stanchion_store::postgres::query;
 use stanchion_testkit::eventually;
 
 use crate::databases;
@@ -81,8 +82,8 @@ async fn a_locked_row_does_not_stop_the_rescue_of_others_on_postgres() {
         };
         let insert = "INSERT INTO stanchion_jobs.suspects
             SELECT DISTINCT input, 1, now() FROM stanchion_jobs.jobs WHERE kind = 'bad'";
-        let locked = sqlx::query(insert).execute(&mut **client).await.unwrap();
-        assert_eq!(locked.rows_affected(), 2);
+        let locked = query(insert).execute(client).await.unwrap();
+        assert_eq!(locked, 2);
         tx
     };
     other_jobs_are_rescued(subject, lock).await;

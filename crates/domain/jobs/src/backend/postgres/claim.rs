@@ -1,10 +1,9 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use sqlx::postgres::PgRow;
-use sqlx::{PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
+use stanchion_store::postgres::{Executor, PgRow, query, query_scalar};
 use time::OffsetDateTime;
 
 use super::convert::{committed, level};
@@ -13,7 +12,7 @@ use crate::backend::ending::verdicts;
 use crate::backend::row::{self, Columns};
 use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, micros};
 use crate::error::corrupt;
-use crate::model::{Claimed, Fence, JobId, LeaseId, QueueName};
+use crate::model::{Claimed, Fence, JobId, Kind, LeaseId, QueueName};
 
 pub(super) const CLAIM: &str = include_str!("claim.sql");
 pub(super) const HAS_SUSPECTED: &str = include_str!("has_suspected.sql");
@@ -28,18 +27,22 @@ pub(super) fn queue_priority(quota: &Quota) -> QueuePriority {
 }
 
 /// Claims jobs from one position for each quota. Returns the ends of the scans, too.
+///
+/// With `kinds`, it returns `None` instead if the queues have a due suspect or a parked job of one of them.
 pub(super) async fn claim(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     claim: &Claim,
+    kinds: Option<&[Kind]>,
     starts: &[Position],
-) -> Result<(Vec<Claimed>, Vec<End>), StoreError> {
+) -> Result<Option<(Vec<Claimed>, Vec<End>)>, StoreError> {
     let quotas = &claim.quotas;
     let queues: Vec<&str> = quotas.iter().map(|quota| quota.queue.as_str()).collect();
     let levels: Vec<i16> = quotas.iter().map(|quota| level(quota.priority)).collect();
     let jobs: Vec<i64> = quotas.iter().map(|quota| i64::from(quota.jobs)).collect();
     let (times, ids) = position_columns(starts.iter());
+    let kinds: Option<Vec<&str>> = kinds.map(|kinds| kinds.iter().map(Kind::as_str).collect());
     let holder = &claim.holder;
-    let query = sqlx::query(CLAIM)
+    let query = query(CLAIM)
         .bind(queues)
         .bind(levels)
         .bind(jobs)
@@ -49,12 +52,18 @@ pub(super) async fn claim(
         .bind(holder.lease.0)
         .bind(micros(holder.lease_for))
         .bind(claim.starts)
-        .bind(i64::from(claim.max_jobs));
+        .bind(i64::from(claim.max_jobs))
+        .bind(kinds);
     let rows = committed(query.fetch_all(connection).await)?;
+    if let Some(row) = rows.first()
+        && row.try_get("gives_way")?
+    {
+        return Ok(None);
+    }
     let found = Found::read(&rows, claim)?;
     let ends = quotas.iter().filter_map(|quota| found.end(quota));
     let ends = ends.collect();
-    Ok((found.jobs, ends))
+    Ok(Some((found.jobs, ends)))
 }
 
 /// Result of a claim.
@@ -121,13 +130,13 @@ impl Found {
 
 /// Requeues up to `limit` jobs that claims and rescues have skipped, and returns their number.
 pub(super) async fn requeue_skipped(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     range: &SkippedRange,
     limit: u32,
 ) -> Result<u64, StoreError> {
     let (queues, levels) = queue_columns(range.queues.iter().map(|(queue, _)| queue));
     let (times, ids) = position_columns(range.queues.iter().map(|(_, end)| end));
-    let query = sqlx::query(REQUEUE_SKIPPED)
+    let query = query(REQUEUE_SKIPPED)
         .bind(queues)
         .bind(levels)
         .bind(times)
@@ -135,7 +144,7 @@ pub(super) async fn requeue_skipped(
         .bind(range.from.to_datetime())
         .bind(range.to.map(Timestamp::to_datetime))
         .bind(i64::from(limit));
-    Ok(committed(query.execute(connection).await)?.rows_affected())
+    committed(query.execute(connection).await)
 }
 
 /// Columns for `unnest`.
@@ -157,22 +166,22 @@ fn position_columns<'a>(
 }
 
 pub(super) async fn has_suspected(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     queues: &[QueueName],
     aging: Duration,
 ) -> Result<bool, StoreError> {
     let queues: Vec<&str> = queues.iter().map(QueueName::as_str).collect();
-    let query = sqlx::query_scalar(HAS_SUSPECTED).bind(queues);
+    let query = query_scalar(HAS_SUSPECTED).bind(queues);
     Ok(query.bind(micros(aging)).fetch_one(connection).await?)
 }
 
 pub(super) async fn claim_suspected(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     queues: &[QueueName],
     holder: &Holder,
 ) -> Result<Option<Claimed>, StoreError> {
     let queues: Vec<&str> = queues.iter().map(QueueName::as_str).collect();
-    let query = sqlx::query(CLAIM_SUSPECTED)
+    let query = query(CLAIM_SUSPECTED)
         .bind(queues)
         .bind(holder.worker.as_str())
         .bind(holder.lease.0)
@@ -182,18 +191,18 @@ pub(super) async fn claim_suspected(
 }
 
 pub(super) async fn start(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     fences: &[Fence],
 ) -> Result<Vec<Verdict>, StoreError> {
     let (ids, attempts, leases) = columns(fences.iter().copied());
-    let query = sqlx::query(START).bind(ids).bind(attempts).bind(leases);
+    let query = query(START).bind(ids).bind(attempts).bind(leases);
     let rows = committed(query.fetch_all(connection).await)?;
     let held: Result<Vec<Fence>, StoreError> = rows.iter().map(row::fence).collect();
     Ok(verdicts(fences, held?))
 }
 
 pub(super) async fn renew(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     heartbeats: &[Heartbeat],
     lease: Duration,
 ) -> Result<Vec<LeaseStatus>, StoreError> {
@@ -205,7 +214,7 @@ pub(super) async fn renew(
         .clone()
         .map(|progress| progress.map(|progress| i16::from(progress.percent)));
     let messages = progress.map(|progress| progress.map(|progress| progress.message.as_str()));
-    let query = sqlx::query(RENEW)
+    let query = query(RENEW)
         .bind(ids)
         .bind(attempts)
         .bind(leases)
@@ -225,10 +234,10 @@ fn lease_status(row: &PgRow) -> Result<LeaseStatus, StoreError> {
 }
 
 pub(super) async fn hold(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     fence: Fence,
 ) -> Result<Verdict, StoreError> {
-    let query = sqlx::query(HOLD)
+    let query = query(HOLD)
         .bind(fence.job.0)
         .bind(number(fence.attempt))
         .bind(fence.lease.0);

@@ -2,8 +2,20 @@
 -- cursor. The entries before the cursor are dead, and PostgreSQL cannot remove them while an old snapshot is open.
 -- Jobs with a suspected input are set aside and not claimed. The lease starts when it is granted, because the claim may have waited.
 -- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
-WITH allowed AS MATERIALIZED (
-    SELECT stanchion_jobs.room($6, NULL) AS room
+-- Unless $11 is NULL, the claim gives way to due suspects, and to parked jobs of the kinds in $11. Subqueries hide these values from the
+-- planner, which would otherwise prefer to plan each call.
+WITH turn AS MATERIALIZED (
+    SELECT (SELECT $11::text[]) IS NOT NULL AND (
+        EXISTS (
+            SELECT FROM stanchion_jobs.jobs
+            WHERE state = 'waiting' AND alone AND queue = ANY ((SELECT $1::text[])::text[]) AND run_at <= statement_timestamp()
+        ) OR EXISTS (
+            SELECT FROM stanchion_jobs.jobs
+            WHERE state = 'parked' AND kind = ANY ((SELECT $11::text[])::text[]) AND queue = ANY ((SELECT $1::text[])::text[])
+        )
+    ) AS gives_way
+), allowed AS MATERIALIZED (
+    SELECT CASE WHEN gives_way THEN 0 ELSE stanchion_jobs.room($6, NULL) END AS room FROM turn
 ), picked AS MATERIALIZED (
     SELECT p.id, p.returned, EXISTS (SELECT FROM stanchion_jobs.suspects AS s WHERE s.input = p.input) AS suspected
     FROM unnest($1::text[], $2::smallint[], $3::bigint[], $4::timestamptz[], $5::uuid[])
@@ -56,7 +68,7 @@ WITH allowed AS MATERIALIZED (
 )
 SELECT id, attempt, queue, kind, priority, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, failures, lost_leases, 0 AS crashes, traceparent, published_at, created_at, run_at, waiting_since,
-    statement_timestamp() AS claimed_at, returned, has_suspected
+    statement_timestamp() AS claimed_at, returned, has_suspected, (SELECT gives_way FROM turn)
 FROM (SELECT coalesce(bool_or(suspected), false) OR (SELECT room IS NOT NULL FROM allowed) AS has_suspected FROM picked) AS found
 LEFT JOIN claimed ON true
 ORDER BY priority, run_at, id

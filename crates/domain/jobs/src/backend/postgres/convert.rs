@@ -2,12 +2,13 @@
 
 use stanchion_kernel::Uuid;
 use stanchion_store::StoreError;
+use stanchion_store::postgres::PgError;
 
 use crate::backend::page::sorted;
 use crate::model::{JobId, Priority};
 
 /// Converts the error of a statement that is its own transaction.
-pub(super) fn committed<T>(result: Result<T, sqlx::Error>) -> Result<T, StoreError> {
+pub(super) fn committed<T>(result: Result<T, PgError>) -> Result<T, StoreError> {
     result.map_err(StoreError::of_commit)
 }
 

@@ -1,6 +1,6 @@
-use sqlx::PgConnection;
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
+use stanchion_store::postgres::{Executor, query};
 use time::OffsetDateTime;
 
 use super::claim::queue_columns;
@@ -14,14 +14,14 @@ pub(super) const DEPTH: &str = include_str!("depth.sql");
 /// Counts jobs by queue and priority. Known queues are counted from their cursors, running jobs from `running`. Returns the starts of
 /// the next count, too.
 pub(super) async fn depth(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     known: &[(QueuePriority, Position)],
     running: Timestamp,
     count_to: u32,
 ) -> Result<(Vec<QueueDepth>, Vec<End>), StoreError> {
     let (queues, levels) = queue_columns(known.iter().map(|(queue, _)| queue));
     let starts = known.iter().map(|(_, start)| start.time.to_datetime());
-    let query = sqlx::query(DEPTH)
+    let query = query(DEPTH)
         .bind(i64::from(count_to))
         .bind(queues)
         .bind(levels)
@@ -65,7 +65,8 @@ pub(super) async fn depth(
 
 #[cfg(test)]
 mod tests {
-    use sqlx::{Connection as _, PgConnection};
+    use stanchion_store::Backend;
+    use stanchion_store::postgres::query_scalar;
     use stanchion_testkit::Postgres;
 
     use super::*;
@@ -100,9 +101,12 @@ mod tests {
     #[ignore = "needs PostgreSQL"]
     async fn known_queues_are_counted_from_their_cursors_and_others_are_found() {
         let database = Postgres::shared().await.empty_database().await;
-        migrated(database.url()).await;
+        let store = migrated(database.url()).await;
         database.psql(ROWS).await;
-        let mut connection = PgConnection::connect(database.url()).await.unwrap();
+        let Backend::Postgres(postgres) = store.backend() else {
+            panic!("PostgreSQL")
+        };
+        let mut connection = postgres.acquire().await.unwrap();
         let mut all = [
             ("a".to_owned(), 4, [2, 0, 0]),
             ("b".to_owned(), 0, [1, 0, 0]),
@@ -128,7 +132,7 @@ mod tests {
         database.psql(later).await;
         let (_, ends) = depth(&mut connection, &[], second(0), 100).await.unwrap();
         let next = next_start(&ends, &Index::Running);
-        let now: OffsetDateTime = sqlx::query_scalar("SELECT now()")
+        let now: OffsetDateTime = query_scalar("SELECT now()")
             .fetch_one(&mut connection)
             .await
             .unwrap();

@@ -1,9 +1,7 @@
 use std::collections::{HashMap, HashSet};
 
-use sqlx::postgres::PgArguments;
-use sqlx::query::Query;
-use sqlx::{PgConnection, Postgres, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::postgres::{Executor, InTransaction, PgQuery, PgRow, query};
 use stanchion_store::{Barrier, Statement, StoreError};
 
 use crate::backend::{jitter, micros};
@@ -26,22 +24,38 @@ pub(super) enum Wait {
     Brief,
 }
 
-/// Enqueues jobs in the transaction of the connection.
+/// Returns the statement that enqueues these jobs, and their results; `None` if a job has a unique key and so may be a duplicate.
+pub(super) fn without_unique_keys(jobs: &[NewJob]) -> Option<(PgQuery, Vec<Enqueued>)> {
+    if jobs.iter().any(|job| job.unique.is_some()) {
+        return None;
+    }
+    let jobs: Vec<&NewJob> = jobs.iter().collect();
+    Some((
+        statement(&jobs, &[]),
+        all(&jobs, |job| Enqueued::New(job.id)),
+    ))
+}
+
+/// Enqueues jobs in a transaction. Without unique keys, they travel with its next flight.
 pub(super) async fn enqueue(
-    connection: &mut PgConnection,
+    tx: &mut dyn InTransaction,
     jobs: &[NewJob],
     wait: Wait,
 ) -> Result<Vec<Enqueued>, StoreError> {
+    if let Some((insert, results)) = without_unique_keys(jobs) {
+        tx.defer(insert.into()).await?;
+        return Ok(results);
+    }
     let mut results: HashMap<JobId, Enqueued> = HashMap::with_capacity(jobs.len());
     let mut left: Vec<&NewJob> = jobs.iter().collect();
     for _ in 0..ATTEMPTS {
-        let inserted = insert(connection, &left, wait).await?;
+        let inserted = insert(tx, &left, wait).await?;
         results.extend(inserted.iter().map(|id| (*id, Enqueued::New(*id))));
         left.retain(|job| !inserted.contains(&job.id));
         if !left.is_empty() {
             // A duplicate writes nothing, but the standby may still lack the job that it relies on.
-            Barrier::at_commit(connection).await?;
-            let owners = owners(connection, &left).await?;
+            tx.defer(Barrier::at_commit().into()).await?;
+            let owners = owners(tx, &left).await?;
             left.retain(|job| {
                 let key = job.unique.map(|unique| unique.key);
                 let owner = key.and_then(|key| owners.get(&key));
@@ -65,10 +79,10 @@ pub(super) async fn enqueue(
 /// A waiting job can start before those are committed. So a duplicate in the scope `Unstarted` is inserted as a spare, which the trigger
 /// `drop_spare` removes at the commit unless it is needed.
 pub(super) async fn enqueue_with_spares(
-    connection: &mut PgConnection,
+    tx: &mut dyn InTransaction,
     jobs: &[NewJob],
 ) -> Result<Vec<Enqueued>, StoreError> {
-    let results = enqueue(connection, jobs, Wait::Usual).await?;
+    let results = enqueue(tx, jobs, Wait::Usual).await?;
     let mut spares = Vec::new();
     for (job, result) in jobs.iter().zip(&results) {
         let scope = job.unique.map(|unique| unique.scope);
@@ -77,35 +91,27 @@ pub(super) async fn enqueue_with_spares(
         }
     }
     if !spares.is_empty() {
-        statement(&spares, &["spare"]).execute(connection).await?;
+        statement(&spares, &["spare"]).execute(tx).await?;
     }
     Ok(results)
 }
 
 async fn insert(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     jobs: &[&NewJob],
     wait: Wait,
 ) -> Result<HashSet<JobId>, StoreError> {
-    let unique = jobs.iter().any(|job| job.unique.is_some());
-    let features: &[&'static str] = match (unique, wait) {
-        (false, _) => &[],
-        (true, Wait::Usual) => &["unique"],
-        (true, Wait::Brief) => &["unique", "brief"],
+    let features: &[&'static str] = match wait {
+        Wait::Usual => &["unique"],
+        Wait::Brief => &["unique", "brief"],
     };
-    let query = statement(jobs, features);
-    if !unique {
-        // All jobs are inserted.
-        query.execute(connection).await?;
-        return Ok(jobs.iter().map(|job| job.id).collect());
-    }
-    let rows = query.fetch_all(connection).await?;
+    let rows = statement(jobs, features).fetch_all(connection).await?;
     let ids = rows.iter().map(|row| Ok(JobId(row.try_get(0)?)));
     ids.collect()
 }
 
-fn statement(jobs: &[&NewJob], features: &[&'static str]) -> Query<'static, Postgres, PgArguments> {
-    sqlx::query(ENQUEUE.postgres(features).sql)
+fn statement(jobs: &[&NewJob], features: &[&'static str]) -> PgQuery {
+    query(ENQUEUE.postgres(features).sql)
         .bind(all(jobs, |job| job.id.0))
         .bind(all(jobs, |job| job.queue.as_str().to_owned()))
         .bind(all(jobs, |job| job.kind.as_str().to_owned()))
@@ -146,13 +152,13 @@ fn all<C>(jobs: &[&NewJob], of: impl Fn(&NewJob) -> C) -> Vec<C> {
 
 /// Finds the jobs that have the unique keys of these jobs.
 async fn owners(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     jobs: &[&NewJob],
 ) -> Result<HashMap<[u8; 32], JobId>, StoreError> {
     let keys = jobs.iter().filter_map(|job| job.unique);
     let keys: Vec<[u8; 32]> = keys.map(|unique| unique.key).collect();
-    let rows = sqlx::query(OWNERS).bind(keys).fetch_all(connection).await?;
-    let owner = |row: &sqlx::postgres::PgRow| -> Result<_, StoreError> {
+    let rows = query(OWNERS).bind(keys).fetch_all(connection).await?;
+    let owner = |row: &PgRow| -> Result<_, StoreError> {
         let key: &[u8] = row.try_get(0)?;
         let owner: Uuid = row.try_get(1)?;
         Ok((key.try_into().map_err(corrupt)?, JobId(owner)))

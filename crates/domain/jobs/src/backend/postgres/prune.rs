@@ -1,4 +1,4 @@
-use sqlx::PgConnection;
+use stanchion_store::postgres::{Executor, query, query_scalar};
 use stanchion_store::{Statement, StoreError};
 
 use super::convert::committed;
@@ -11,7 +11,7 @@ pub(super) const PRUNE_SUSPECTED: &str = include_str!("prune_suspected.sql");
 
 /// Deletes up to `limit` old jobs, and returns their number. Also deletes old suspected inputs.
 pub(super) async fn prune(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     keep: Retention,
     limit: u32,
 ) -> Result<u64, StoreError> {
@@ -22,7 +22,7 @@ pub(super) async fn prune(
         } else {
             &[]
         });
-        let mut query = sqlx::query_scalar(rendered.sql);
+        let mut query = query_scalar(rendered.sql);
         for parameter in rendered.parameters {
             query = match *parameter {
                 "keep_us" => query.bind(micros(keep)),
@@ -34,7 +34,7 @@ pub(super) async fn prune(
         let deleted: i64 = committed(query.fetch_one(&mut *connection).await)?;
         pruned += deleted;
     }
-    let query = sqlx::query(PRUNE_SUSPECTED)
+    let query = query(PRUNE_SUSPECTED)
         .bind(micros(keep.suspected))
         .bind(i64::from(limit));
     committed(query.execute(connection).await)?;

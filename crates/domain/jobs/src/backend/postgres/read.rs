@@ -1,6 +1,5 @@
-use sqlx::postgres::PgArguments;
-use sqlx::{PgConnection, Postgres};
 use stanchion_kernel::Timestamp;
+use stanchion_store::postgres::{Executor, PgQuery, query, query_scalar};
 use stanchion_store::{Rendered, Statement, StoreError};
 
 use super::claim::columns;
@@ -24,7 +23,7 @@ const NOW: &str = "SELECT clock_timestamp()";
 
 /// Finds a job. The third search finds one that was requeued between the first two.
 pub(super) async fn job(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     id: JobId,
 ) -> Result<Option<JobRow>, StoreError> {
     let search = Search::one(id);
@@ -38,7 +37,7 @@ pub(super) async fn job(
 }
 
 pub(super) async fn page(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     filter: &Filter,
     before: Option<JobId>,
     limit: u32,
@@ -59,11 +58,8 @@ pub(super) async fn page(
     Ok(paged(jobs, limit))
 }
 
-fn bind(
-    rendered: Rendered,
-    search: &Search,
-) -> Result<sqlx::query::Query<'static, Postgres, PgArguments>, StoreError> {
-    let mut query = sqlx::query(rendered.sql);
+fn bind(rendered: Rendered, search: &Search) -> Result<PgQuery, StoreError> {
+    let mut query = query(rendered.sql);
     let filter = &search.filter;
     for parameter in rendered.parameters {
         query = match *parameter {
@@ -86,10 +82,10 @@ fn bind(
 }
 
 pub(super) async fn summaries(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     scan: &Scan,
 ) -> Result<Vec<Summary>, StoreError> {
-    let query = sqlx::query(SUMMARIES.postgres(&scan.features()).sql);
+    let query = query(SUMMARIES.postgres(&scan.features()).sql);
     let query = match &scan.range {
         Range::Ids(ids) => query.bind(uuids(ids)),
         Range::After(after, limit) => query
@@ -101,21 +97,21 @@ pub(super) async fn summaries(
 }
 
 pub(super) async fn recent(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     limit: u32,
 ) -> Result<Vec<Sample>, StoreError> {
-    let query = sqlx::query(RECENT).bind(i64::from(limit));
+    let query = query(RECENT).bind(i64::from(limit));
     let rows = query.fetch_all(connection).await?;
     rows.iter().map(row::sample).collect()
 }
 
 pub(super) async fn throughput(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     since: Timestamp,
     until: Timestamp,
     count_to: u32,
 ) -> Result<Vec<Throughput>, StoreError> {
-    let query = sqlx::query(THROUGHPUT)
+    let query = query(THROUGHPUT)
         .bind(since.to_datetime())
         .bind(until.to_datetime())
         .bind(i64::from(count_to));
@@ -124,23 +120,23 @@ pub(super) async fn throughput(
 }
 
 pub(super) async fn holders(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
 ) -> Result<Vec<(Worker, u64)>, StoreError> {
-    let rows = sqlx::query(HOLDERS).fetch_all(connection).await?;
+    let rows = query(HOLDERS).fetch_all(connection).await?;
     rows.iter().map(row::holder).collect()
 }
 
 pub(super) async fn running(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     fences: &[Fence],
 ) -> Result<Vec<RunningAttempt>, StoreError> {
     let (ids, attempts, leases) = columns(fences.iter().copied());
-    let query = sqlx::query(RUNNING).bind(ids).bind(attempts).bind(leases);
+    let query = query(RUNNING).bind(ids).bind(attempts).bind(leases);
     let rows = query.fetch_all(connection).await?;
     rows.iter().map(row::running).collect()
 }
 
-pub(super) async fn now(connection: &mut PgConnection) -> Result<Timestamp, StoreError> {
-    let now = sqlx::query_scalar(NOW).fetch_one(connection).await?;
+pub(super) async fn now(connection: &mut dyn Executor) -> Result<Timestamp, StoreError> {
+    let now = query_scalar(NOW).fetch_one(connection).await?;
     Ok(Timestamp::from_datetime(now))
 }

@@ -1,6 +1,6 @@
-use sqlx::PgConnection;
 use stanchion_kernel::Uuid;
 use stanchion_store::StoreError;
+use stanchion_store::postgres::{Executor, query};
 
 use super::convert::uuids;
 use crate::backend::ending::kept_scope;
@@ -12,10 +12,10 @@ pub(super) const DEAD: &str = include_str!("dead.sql");
 pub(super) const REQUEUE: &str = include_str!("requeue.sql");
 
 pub(super) async fn requeue(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     requeue: &Requeue,
 ) -> Result<Changed, StoreError> {
-    let rows = sqlx::query(DEAD).bind(uuids(&requeue.ids));
+    let rows = query(DEAD).bind(uuids(&requeue.ids));
     let rows = rows.fetch_all(&mut *connection).await?;
     let letters: Result<Vec<DeadLetter>, StoreError> = rows.iter().map(row::dead_letter).collect();
     let (requeues, requeued) = plan(letters?, requeue)?;
@@ -26,7 +26,7 @@ pub(super) async fn requeue(
 }
 
 async fn requeue_letters(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     requeues: &[RequeuedLetter],
 ) -> Result<(), StoreError> {
     let ids: Vec<Uuid> = requeues.iter().map(|requeue| requeue.id.0).collect();
@@ -35,7 +35,7 @@ async fn requeue_letters(
         .map(|requeue| requeue.args.as_str())
         .collect();
     let inputs: Vec<[u8; 32]> = requeues.iter().map(|requeue| requeue.input.0).collect();
-    sqlx::query(REQUEUE)
+    query(REQUEUE)
         .bind(ids)
         .bind(args)
         .bind(inputs)

@@ -1,8 +1,8 @@
 //! Statements for jobs that would otherwise wait too long.
 
-use sqlx::PgConnection;
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
+use stanchion_store::postgres::{Executor, query, query_scalar};
 
 use super::convert::{committed, level};
 use crate::backend::job_store::MAX_LEAD;
@@ -15,35 +15,35 @@ pub(super) const RUN_NOW: &str = include_str!("run_now.sql");
 pub(super) const PARKED_KINDS: &str = "SELECT DISTINCT kind::text FROM stanchion_jobs.jobs WHERE state = 'parked' AND queue = $1 LIMIT $2";
 
 pub(super) async fn rewind(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     now: Timestamp,
     queues: &[(QueueName, Priority)],
     limit: u32,
 ) -> Result<u64, StoreError> {
     let ahead = now.saturating_add(MAX_LEAD).to_datetime();
-    let query = |sql: &'static str| sqlx::query(sql).bind(ahead).bind(i64::from(limit));
+    let query = |sql: &'static str| query(sql).bind(ahead).bind(i64::from(limit));
     let leases = query(REWIND_LEASES).execute(&mut *connection).await;
-    let mut rewound = committed(leases)?.rows_affected();
+    let mut rewound = committed(leases)?;
     for (queue, priority) in queues {
         let waiting = query(REWIND_WAITING)
             .bind(queue.as_str())
             .bind(level(*priority));
-        rewound += committed(waiting.execute(&mut *connection).await)?.rows_affected();
+        rewound += committed(waiting.execute(&mut *connection).await)?;
     }
     Ok(rewound)
 }
 
-pub(super) async fn run_now(connection: &mut PgConnection, id: JobId) -> Result<bool, StoreError> {
-    let query = sqlx::query(RUN_NOW).bind(id.0);
-    Ok(committed(query.execute(connection).await)?.rows_affected() > 0)
+pub(super) async fn run_now(connection: &mut dyn Executor, id: JobId) -> Result<bool, StoreError> {
+    let query = query(RUN_NOW).bind(id.0);
+    Ok(committed(query.execute(connection).await)? > 0)
 }
 
 pub(super) async fn parked_kinds(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     queue: &QueueName,
     limit: u32,
 ) -> Result<Vec<Kind>, StoreError> {
-    let query = sqlx::query_scalar(PARKED_KINDS)
+    let query = query_scalar(PARKED_KINDS)
         .bind(queue.as_str())
         .bind(i64::from(limit));
     let names: Vec<String> = query.fetch_all(connection).await?;

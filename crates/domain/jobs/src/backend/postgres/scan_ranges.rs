@@ -100,13 +100,15 @@ impl ScanRanges {
     }
 
     /// Runs a scan from the cursors of these indexes, and moves the cursors to the returned ends.
+    ///
+    /// `run` returns `None` for the ends if it has not read the indexes. The next scan then gets the same starts.
     pub(super) async fn scan<T, F>(
         &self,
         indexes: Vec<Index>,
         run: impl FnOnce(Vec<Position>) -> F,
     ) -> Result<T, StoreError>
     where
-        F: Future<Output = Result<(T, Vec<End>), StoreError>>,
+        F: Future<Output = Result<(T, Option<Vec<End>>), StoreError>>,
     {
         let began = self.clock.monotonic();
         let starts = self.cursors().starts(&indexes, began);
@@ -114,7 +116,8 @@ impl ScanRanges {
         let time = (began, self.clock.monotonic());
         let mut cursors = self.cursors();
         match result {
-            Ok((found, ends)) => {
+            Ok((found, None)) => Ok(found),
+            Ok((found, Some(ends))) => {
                 cursors.finish(&indexes, ends, time);
                 Ok(found)
             }

@@ -1,8 +1,8 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use sqlx::{Connection as _, PgConnection};
 use stanchion_kernel::{Clock, Timestamp, Uuid};
+use stanchion_store::postgres::{Executor, InTransaction, query, query_as, query_scalar, script};
 use stanchion_store::{Statement, StoreError};
 use tracing::field::display;
 
@@ -10,13 +10,15 @@ use super::claim::{columns, renew};
 use super::convert::{committed, uuids};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
 use crate::backend::{
-    Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, Verdict, micros, row,
+    Cancelled, CompletionReport, Heartbeat, RescueRules, RescueScope, Rescued, RunningAttempt,
+    Verdict, micros, row,
 };
 use crate::error::corrupt;
-use crate::model::{Fence, JobId, Kind, QueueName, Reason, Settlement};
+use crate::model::{Fence, JobId, JobResult, Kind, QueueName, Reason, Settlement};
 use crate::states::State;
 
 pub(super) static SETTLE: Statement = Statement::new("jobs_settle", include_str!("settle.sql"));
+pub(super) const COMPLETE: &str = include_str!("complete.sql");
 pub(super) const EXPIRED: &str = include_str!("expired.sql");
 const RESCUE_TIMEOUT: &str = include_str!("rescue_timeout.sql");
 pub(super) const PROLONG: &str = include_str!("prolong.sql");
@@ -34,7 +36,7 @@ const CANCEL_ATTEMPTS: usize = 10;
 
 /// Ends attempts, and returns one verdict for each settlement.
 pub(super) async fn settle(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     settlements: Vec<Settlement>,
 ) -> Result<Vec<Verdict>, StoreError> {
     let (fences, mut endings) = by_fence(settlements)?;
@@ -48,7 +50,7 @@ pub(super) async fn settle(
 
 /// Ends the attempts whose jobs are not locked. The others have no verdict.
 pub(super) async fn try_settle(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     settlements: Vec<Settlement>,
 ) -> Result<Vec<Option<Verdict>>, StoreError> {
     let (fences, endings) = by_fence(settlements)?;
@@ -65,19 +67,45 @@ pub(super) async fn try_settle(
     Ok(verdicts.map(verdict).collect())
 }
 
+/// Completes the jobs that are not locked, and returns their attempts.
+pub(super) async fn complete(
+    connection: &mut dyn Executor,
+    mut reports: Vec<CompletionReport>,
+) -> Result<Vec<RunningAttempt>, StoreError> {
+    reports.sort_by_key(|report| report.fence);
+    reports.dedup_by_key(|report| report.fence);
+    let (ids, attempts, leases) = columns(reports.iter().map(|report| report.fence));
+    let mut results = Vec::new();
+    let mut queues = Vec::new();
+    for report in &reports {
+        results.push(report.result.as_ref().map(JobResult::as_str));
+        queues.push(report.within.as_ref().map(|within| {
+            let names: Vec<&str> = within.iter().map(QueueName::as_str).collect();
+            names.join(" ")
+        }));
+    }
+    let query = query(COMPLETE)
+        .bind(ids)
+        .bind(attempts)
+        .bind(leases)
+        .bind(results)
+        .bind(queues)
+        .bind(kept_scope(State::Completed));
+    let rows = committed(query.fetch_all(connection).await)?;
+    rows.iter().map(row::running).collect()
+}
+
 /// Applies the changes to jobs that [`expired`] has locked. A job that the database rejects is postponed, and so are the other jobs of
 /// its part after `MAX_SPLITTING`.
 pub(super) async fn rescue(
-    connection: &mut PgConnection,
+    tx: &mut dyn InTransaction,
     clock: &Clock,
     mut lost: Vec<(Ending, Rescued)>,
 ) -> Result<Vec<Rescued>, StoreError> {
     if lost.is_empty() {
         return Ok(Vec::new());
     }
-    sqlx::query(RESCUE_TIMEOUT)
-        .execute(&mut *connection)
-        .await?;
+    tx.defer(script(RESCUE_TIMEOUT).into()).await?;
     lost.sort_by_key(|(ending, _)| ending.fence);
     let mut all = Vec::with_capacity(lost.len());
     // A rejected part is split, to isolate the rejected job.
@@ -85,10 +113,10 @@ pub(super) async fn rescue(
     let mut parts = vec![lost];
     while let Some(mut part) = parts.pop() {
         let endings: Vec<Ending> = part.iter().map(|(ending, _)| ending.clone()).collect();
-        let mut savepoint = connection.begin().await?;
-        let error = match apply(&mut savepoint, &endings, false).await {
+        let mut savepoint = tx.savepoint().await?;
+        let error = match apply(savepoint.transaction(), &endings, false).await {
             Ok(_) => {
-                savepoint.commit().await?;
+                savepoint.release().await?;
                 all.extend(part.into_iter().map(|(_, rescued)| rescued));
                 continue;
             }
@@ -108,14 +136,14 @@ pub(super) async fn rescue(
             progress: None,
         };
         let postponed: Vec<Heartbeat> = part.iter().map(heartbeat).collect();
-        renew(connection, &postponed, POSTPONE).await?;
+        renew(tx, &postponed, POSTPONE).await?;
     }
     Ok(all)
 }
 
 /// Applies the changes whose fences are valid, and returns those fences.
 async fn apply(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     endings: &[Ending],
     skip_locked: bool,
 ) -> Result<Vec<Fence>, StoreError> {
@@ -133,7 +161,7 @@ async fn apply(
     let features = features.filter_map(|(name, is_needed)| is_needed.then_some(name));
     let features: Vec<&'static str> = features.collect();
     let (ids, attempts, leases) = columns(endings.iter().map(|ending| ending.fence));
-    let query = sqlx::query(SETTLE.postgres(&features).sql)
+    let query = query(SETTLE.postgres(&features).sql)
         .bind(ids)
         .bind(attempts)
         .bind(leases)
@@ -161,7 +189,7 @@ fn all<C>(endings: &[Ending], of: impl Fn(&Ending) -> C) -> Vec<C> {
 
 /// Locks jobs with expired leases. Returns the time of the search, by the database's clock, and the change of each job.
 pub(super) async fn expired(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     scope: &RescueScope,
     rules: RescueRules,
     from: Timestamp,
@@ -170,7 +198,7 @@ pub(super) async fn expired(
     let searched_at = super::read::now(&mut *connection).await?;
     let queues = scope.queues.as_ref();
     let queues: Option<Vec<&str>> = queues.map(|all| all.iter().map(QueueName::as_str).collect());
-    let query = sqlx::query(EXPIRED)
+    let query = query(EXPIRED)
         .bind(from.to_datetime())
         .bind(i64::from(limit))
         .bind(micros(scope.uptime))
@@ -181,36 +209,36 @@ pub(super) async fn expired(
 }
 
 pub(super) async fn prolong(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     from: Timestamp,
     lease: Duration,
     limit: u32,
 ) -> Result<u64, StoreError> {
-    let query = sqlx::query(PROLONG)
+    let query = query(PROLONG)
         .bind(from.to_datetime())
         .bind(micros(lease))
         .bind(i64::from(limit));
-    Ok(committed(query.execute(connection).await)?.rows_affected())
+    committed(query.execute(connection).await)
 }
 
 pub(super) async fn unpark(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     queues: &[QueueName],
     kinds: &[Kind],
     limit: u32,
 ) -> Result<u64, StoreError> {
     let queues: Vec<&str> = queues.iter().map(QueueName::as_str).collect();
     let kinds: Vec<&str> = kinds.iter().map(Kind::as_str).collect();
-    let query = sqlx::query(UNPARK)
+    let query = query(UNPARK)
         .bind(kinds)
         .bind(queues)
         .bind(i64::from(limit));
-    Ok(committed(query.execute(connection).await)?.rows_affected())
+    committed(query.execute(connection).await)
 }
 
 /// Cancels a job. The search is repeated if the job is requeued in the meantime.
 pub(super) async fn cancel(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     id: JobId,
 ) -> Result<Cancelled, StoreError> {
     for _ in 0..CANCEL_ATTEMPTS {
@@ -219,7 +247,7 @@ pub(super) async fn cancel(
             Some((_, true)) => return Ok(Cancelled::Requested),
             None => {}
         }
-        let state = sqlx::query_scalar(STATE).bind(id.0);
+        let state = query_scalar(STATE).bind(id.0);
         let state: Option<String> = state.fetch_optional(&mut *connection).await?;
         let Some(state) = state else {
             return Ok(Cancelled::NoJob);
@@ -236,7 +264,7 @@ pub(super) async fn cancel(
 
 /// Cancels the jobs that are not locked, and returns them.
 pub(super) async fn cancel_all(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     ids: &[JobId],
 ) -> Result<Vec<JobId>, StoreError> {
     let cancelled = cancel_unfinished(connection, ids, &["skip_locked"]).await?;
@@ -245,21 +273,21 @@ pub(super) async fn cancel_all(
 
 /// Returns each job that had not ended, and whether a worker holds it.
 async fn cancel_unfinished(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     ids: &[JobId],
     features: &[&'static str],
 ) -> Result<Vec<(Uuid, bool)>, StoreError> {
-    let cancel = sqlx::query_as(CANCEL.postgres(features).sql)
+    let cancel = query_as(CANCEL.postgres(features).sql)
         .bind(uuids(ids))
         .bind(kept_scope(State::Cancelled));
     committed(cancel.fetch_all(connection).await)
 }
 
 pub(super) async fn discard(
-    connection: &mut PgConnection,
+    connection: &mut dyn Executor,
     ids: &[JobId],
 ) -> Result<Vec<JobId>, StoreError> {
-    let discard = sqlx::query_scalar(DISCARD)
+    let discard = query_scalar(DISCARD)
         .bind(uuids(ids))
         .bind(kept_scope(State::Cancelled));
     let discarded: Vec<Uuid> = committed(discard.fetch_all(connection).await)?;

@@ -7,7 +7,7 @@ use super::prune::{PRUNE, PRUNE_SUSPECTED};
 use super::read::{ENDED, HOLDERS, RECENT, RUNNING, SUMMARIES, THROUGHPUT, UNFINISHED};
 use super::requeue::{DEAD, REQUEUE};
 use super::reschedule::{PARKED_KINDS, REWIND_LEASES, REWIND_WAITING, RUN_NOW};
-use super::settle::{CANCEL, DISCARD, EXPIRED, PROLONG, SETTLE, STATE, UNPARK};
+use super::settle::{CANCEL, COMPLETE, DISCARD, EXPIRED, PROLONG, SETTLE, STATE, UNPARK};
 use crate::backend::plans::{ROWS, migrated};
 
 const FILL: &str = "
@@ -52,6 +52,7 @@ fn batches() -> Vec<(&'static str, &'static str)> {
     vec![
         (START, "jobs_pkey"),
         (RENEW, "jobs_pkey"),
+        (COMPLETE, "jobs_pkey"),
         (RUNNING, "jobs_pkey"),
         (SETTLE.postgres(&["requeues", "dead"]).sql, "jobs_pkey"),
         (SETTLE.postgres(&[]).sql, "jobs_pkey"),
@@ -75,6 +76,8 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (CLAIM, "(ROW(run_at, id) > ROW(q.start_at, q.start_id))"),
         (CLAIM, "jobs_returned"),
         (CLAIM, "jobs_pkey"),
+        (CLAIM, "jobs_alone"),
+        (CLAIM, "jobs_parked"),
         (HAS_SUSPECTED, "jobs_alone"),
         (HAS_SUSPECTED, "jobs_ready"),
         (CLAIM_SUSPECTED, "jobs_alone"),

@@ -3,11 +3,11 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use sqlx::Executor as _;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Context, JobsError, State, Worker, WorkerConfig};
 use stanchion_kernel::Clock;
 use stanchion_store::TxKind;
+use stanchion_store::postgres::script;
 use stanchion_testkit::{eventually, hold};
 use tokio::sync::oneshot;
 
@@ -115,7 +115,10 @@ pub(super) async fn a_worker_that_lost_its_lease_changes_nothing(subject: Subjec
 async fn block_database(subject: &Subject) {
     let mut tx = subject.store.begin().await.unwrap();
     if let TxKind::Postgres(tx) = tx.kind() {
-        tx.execute("LOCK TABLE stanchion_jobs.jobs").await.unwrap();
+        script("LOCK TABLE stanchion_jobs.jobs")
+            .execute(tx)
+            .await
+            .unwrap();
     }
     hold("the database is blocked", LEASE * 3 / 2).await;
     tx.rollback().await.unwrap();

@@ -6,11 +6,15 @@ use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Fence, Handlers, JobStore, JobsError, State, Worker, WorkerConfig};
+use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, Completion, RemoteConfig, RemoteWorkers};
+use stanchion_jobs::{
+    Fence, Handlers, JobResult, JobStore, JobsError, NewJob, State, Unique, UniqueScope, Worker,
+    WorkerConfig,
+};
 use stanchion_kernel::{Clock, Entropy};
+use stanchion_store::postgres::query;
 use stanchion_store::{StoreError, TxKind};
-use stanchion_testkit::hold;
+use stanchion_testkit::{assert_matches, hold};
 use tokio_util::sync::CancellationToken;
 
 use super::alone::{claim, crash, holder};
@@ -98,9 +102,9 @@ async fn locked_jobs_delay_no_other_results_on_postgres() {
     let TxKind::Postgres(client) = tx.kind() else {
         panic!("PostgreSQL")
     };
-    let lock = sqlx::query("SELECT FROM stanchion_jobs.jobs WHERE id <> ALL ($1) FOR UPDATE");
-    let lock = lock.bind([fences[0].job.0, fences[1].job.0]);
-    lock.execute(&mut **client).await.unwrap();
+    let lock = query("SELECT FROM stanchion_jobs.jobs WHERE id <> ALL ($1) FOR UPDATE");
+    let lock = lock.bind(vec![fences[0].job.0, fences[1].job.0]);
+    lock.execute(client).await.unwrap();
     // The worker stores other results while one of its jobs is locked.
     gate.open(3);
     let other = enqueue(&subject, "free").await;
@@ -175,6 +179,82 @@ pub(super) async fn a_worker_without_kinds_gets_suspected_and_parked_jobs(subjec
         assert_eq!(remote.claim(request.clone()).await.unwrap(), []);
         hand.advance(RemoteConfig::default().max_parked_time);
     }
+}
+
+pub(super) async fn a_parked_job_of_a_known_kind_keeps_its_place(subject: Subject) {
+    let ids = enqueue_several(&subject, 2).await;
+    let remote = server(
+        subject.backend.clone(),
+        RemoteConfig::default(),
+        Clock::system(),
+    );
+    let mut request = request("remote", 1, LONG);
+    let first = remote.claim(request.clone()).await.unwrap().remove(0);
+    remote
+        .fail(first.fence, AttemptEnd::UnknownKind)
+        .await
+        .unwrap();
+    request.kinds = vec![first.kind];
+    for id in ids {
+        let claimed = remote.claim(request.clone()).await.unwrap();
+        assert_eq!(claimed[0].fence.job, id);
+    }
+}
+
+pub(super) async fn only_the_first_completion_within_reach_counts(subject: Subject) {
+    let id = enqueue(&subject, "twice").await;
+    let remote = server(
+        subject.backend.clone(),
+        RemoteConfig::default(),
+        Clock::system(),
+    );
+    let fence = remote.claim(request("remote", 1, LONG)).await.unwrap()[0].fence;
+    let completion = |result: u8| Completion {
+        fence,
+        result: Some(JobResult::of(&result).unwrap()),
+    };
+    for queues in [vec![], vec![queue("main.other")]] {
+        let results = remote
+            .within(Some(queues))
+            .complete(vec![completion(0)])
+            .await;
+        assert_matches!(&results[0], Err(JobsError::NoJob(_)));
+    }
+    let remote = remote.within(Some(vec![queue("other"), queue("main")]));
+    let stale = Fence {
+        attempt: 9,
+        ..fence
+    };
+    let results = remote
+        .complete(vec![stale.into(), completion(1), completion(2)])
+        .await;
+    assert_matches!(&results[..], [Err(JobsError::Lost(_)), Ok(()), Ok(())]);
+    assert_eq!(row(&subject, id).await.result, completion(1).result);
+}
+
+pub(super) async fn a_completion_frees_the_unique_key_and_clears_the_input(subject: Subject) {
+    let unique = |job: &mut NewJob| {
+        job.unique = Some(Unique {
+            key: [1; 32],
+            scope: UniqueScope::Unfinished,
+        });
+    };
+    let suspect = enqueue_with(&subject, "same", unique).await;
+    crash(&subject, 1).await;
+    let other = enqueue(&subject, "other").await;
+    let remote = server(
+        subject.backend.clone(),
+        RemoteConfig::default(),
+        Clock::system(),
+    );
+    for id in [suspect, other] {
+        let fence = remote.claim(request("remote", 1, LONG)).await.unwrap()[0].fence;
+        assert_eq!(fence.job, id);
+        assert!(remote.complete(vec![fence.into()]).await[0].is_ok());
+    }
+    let again = enqueue_with(&subject, "same", unique).await;
+    let claimed = remote.claim(request("remote", 1, LONG)).await.unwrap();
+    assert_eq!((claimed[0].fence.job, claimed[0].crashes), (again, 0));
 }
 
 /// A request for jobs of the queue `main` that does not wait.

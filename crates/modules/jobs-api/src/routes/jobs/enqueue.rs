@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Extension, State};
@@ -6,12 +7,14 @@ use axum::http::header::LOCATION;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use serde::Serialize;
-use stanchion_jobs::{Enqueued, JobId, NewJob, Traceparent};
-use stanchion_store::Tx;
+use stanchion_jobs::{Enqueued, JobId, JobsError, NewJob, Traceparent};
+use stanchion_store::idempotency::{self as keys, StoredResponse};
+use stanchion_store::{StoreError, Tx};
 use stanchion_web::auth::Caller;
+use stanchion_web::body::collect;
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::Strict;
-use stanchion_web::idempotency;
+use stanchion_web::idempotency::{self, KeyedResponse};
 use stanchion_web::problem::{Problem, ProblemKind};
 use stanchion_web::trace_context::TraceText;
 use utoipa::ToSchema;
@@ -67,10 +70,43 @@ pub(crate) async fn enqueue_job(
 ) -> Result<Response, Problem> {
     let key = idempotency::key(&caller, "POST /v1/jobs", None, &headers, &input.bytes)?;
     let job = new_job(&api, &caller, trace.as_deref(), Ok(input.value))?;
+    if let Some(key) = &key
+        && job.unique.is_none()
+        && let Some(response) = enqueue_unless_retry(&api, key, &job).await?
+    {
+        return idempotency::respond(KeyedResponse::First(response));
+    }
     idempotency::once(&api.host, key, async |tx| {
         respond(&enqueue(&api, tx, vec![job]).await?)
     })
     .await
+}
+
+/// Enqueues a job without a unique key. Its response is known beforehand, so both travel with the commit.
+///
+/// Returns `None` and stores nothing if another request may have the idempotency key.
+async fn enqueue_unless_retry(
+    api: &JobsApi,
+    key: &keys::IdempotencyKey,
+    job: &NewJob,
+) -> Result<Option<StoredResponse>, Problem> {
+    let (parts, body) = respond(&[Enqueued::New(job.id)])?.into_parts();
+    let response = idempotency::stored(parts.status, &parts.headers, &collect(body).await?);
+    let keep = Duration::from_secs(api.host.http.idempotency_retention_seconds);
+    let responses = vec![(key.clone(), response.clone())];
+    let mut tx = api.host.store.begin().await?;
+    let write = async move {
+        keys::store_responses(&mut tx, responses, keep).await?;
+        api.jobs
+            .enqueue_all(Some(&mut tx), vec![job.clone()])
+            .await?;
+        tx.commit().await.map_err(JobsError::Store)
+    };
+    match write.await {
+        Ok(()) => Ok(Some(response)),
+        Err(JobsError::Store(StoreError::Duplicate(_) | StoreError::Busy(_))) => Ok(None),
+        Err(error) => Err(to_problem(error)),
+    }
 }
 
 /// Enqueues jobs, in the transaction of the request's idempotency key if it has one.
