@@ -5,6 +5,7 @@ use std::time::Duration;
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind, append_postgres, append_sqlite};
+use stanchion_store::postgres::{Flight, query, query_scalar};
 use stanchion_store::query::Query;
 use stanchion_store::{Backend, Migration, Migrations, Reserved, Store, StoreError};
 
@@ -84,20 +85,19 @@ pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> 
             sqlite.write_unhinted("incident_save", save).await?
         }
         Backend::Postgres(postgres) => {
-            let mut tx = postgres.begin().await?;
-            let save = async {
-                let read = sqlx::query_scalar(
-                    "SELECT announced FROM stanchion_incident.incidents WHERE id = $1 FOR UPDATE",
-                );
-                let news = news(read.bind(id).fetch_optional(&mut *tx).await?);
-                append_postgres(&mut tx, &news).await?;
-                let save = sqlx::query(include_str!("backend/postgres/save.sql"));
-                save.bind(id).bind(json).bind(due).execute(&mut *tx).await?;
-                Ok::<_, StoreError>(!news.is_empty())
-            };
-            let has_news = postgres.timed("incident_save", save).await?;
-            postgres.commit(tx).await?;
-            has_news
+            let mut tx = postgres.begin_with_reads().await?;
+            let read =
+                "SELECT announced FROM stanchion_incident.incidents WHERE id = $1 FOR UPDATE";
+            let announced = query_scalar::<i32>(read).bind(id).named("incident_lock");
+            let news = news(announced.fetch_optional(&mut tx).await?);
+            let mut writes = Flight::new();
+            let save = query(include_str!("backend/postgres/save.sql"));
+            writes.add(save.bind(id).bind(json).bind(due).named("incident_save"));
+            if !news.is_empty() {
+                writes.add(append_postgres(&news));
+            }
+            tx.commit_with(writes).await?;
+            !news.is_empty()
         }
     };
     if has_news {

@@ -70,8 +70,6 @@ impl Telemetry {
     /// Returns an error if the log level is invalid, if spans cannot be exported, or at a second call.
     pub fn install(section: &TelemetrySection, clock: Clock) -> Result<Self, TelemetryError> {
         let filter: Targets = section.level.parse()?;
-        // It logs malformed lines of `.pgpass`, which contain passwords.
-        let filter = filter.with_target("sqlx_postgres::options", LevelFilter::OFF);
         // Sources and webhooks report each failure once, with its cause. These clients log every retry, and lapin its login.
         let filter =
             filter.with_targets(["krafka", "lapin"].map(|target| (target, LevelFilter::OFF)));
@@ -89,7 +87,7 @@ impl Telemetry {
         #[cfg(not(feature = "otlp"))]
         let export = refuse_export(section)?;
         // `try_init` would also forward the crate `log` if any dependency enables that feature. A filtered `log_enabled!`, as in
-        // each statement of `sqlx`, then discards the next line of its thread.
+        // each statement of the PostgreSQL driver, then discards the next line of its thread.
         tracing::subscriber::set_global_default(subscriber(log, filter, export))
             .map_err(|error| TelemetryError::Installed(error.to_string()))?;
         panics::install_hook();

@@ -2,8 +2,7 @@
 
 use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
-use sqlx::postgres::PgRow;
-use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _, ValueRef as _};
+use stanchion_store::postgres::{Executor, PgRow, query, script};
 use stanchion_store::{Postgres, StoreError};
 use tokio::sync::mpsc;
 
@@ -27,7 +26,8 @@ pub(super) async fn copy(
     schema: &Schema,
 ) -> Result<Connection, StoreError> {
     let mut snapshot = postgres.begin().await?;
-    snapshot.execute(sqlx::raw_sql(SNAPSHOT)).await?;
+    snapshot.remove_timeout();
+    script(SNAPSHOT).execute(&mut snapshot).await?;
     let known = compare(tables(&database, "main", schema)?, &mut snapshot, schema).await?;
     // Columns of a newer release get the names and types that its own backups have.
     for ((table, column), (_, kind)) in known.only_postgres {
@@ -51,7 +51,7 @@ pub(super) async fn copy(
 }
 
 async fn copy_table(
-    snapshot: &mut PgConnection,
+    snapshot: &mut dyn Executor,
     database: Connection,
     pair: &Pair,
 ) -> Result<Connection, StoreError> {
@@ -60,10 +60,10 @@ async fn copy_table(
     let write = write(pair);
     let written = blocking(move || insert(database, &delete, &write, queue));
     let read = async {
-        snapshot.execute(AssertSqlSafe(read(pair))).await?;
+        script(read(pair)).execute(&mut *snapshot).await?;
         'pages: loop {
             // Each table has its own columns, so that the statement cannot be reused.
-            let page = sqlx::query(FETCH).persistent(false);
+            let page = query(FETCH).unprepared();
             let page = page.fetch_all(&mut *snapshot).await?;
             if page.is_empty() {
                 break;
@@ -77,7 +77,7 @@ async fn copy_table(
                 }
             }
         }
-        snapshot.execute(CLOSE).await?;
+        script(CLOSE).execute(&mut *snapshot).await?;
         drop(rows);
         Ok::<_, StoreError>(())
     };
@@ -139,11 +139,10 @@ fn write(pair: &Pair) -> String {
         .replace("{values}", &values.join(", "))
 }
 
-fn value(row: &PgRow, index: usize, kind: Kind) -> Result<Value, sqlx::Error> {
+fn value(row: &PgRow, index: usize, kind: Kind) -> Result<Value, StoreError> {
     Ok(match kind {
-        _ if row.try_get_raw(index)?.is_null() => Value::Null,
-        Kind::Integer => Value::Integer(row.try_get(index)?),
-        Kind::Text => Value::Text(row.try_get(index)?),
-        Kind::Bytes => Value::Blob(row.try_get(index)?),
+        Kind::Integer => row.try_get::<Option<i64>, _>(index)?.into(),
+        Kind::Text => row.try_get::<Option<String>, _>(index)?.into(),
+        Kind::Bytes => row.try_get::<Option<Vec<u8>>, _>(index)?.into(),
     })
 }

@@ -63,7 +63,7 @@ impl Target {
                     unreachable!("the URL is one of PostgreSQL");
                 };
                 let postgres = postgres.clone();
-                write_postgres::check_unused(&mut *postgres.acquire().await?).await?;
+                write_postgres::check_unused(&mut postgres.acquire().await?).await?;
                 Database::Postgres(store, postgres)
             }
         };

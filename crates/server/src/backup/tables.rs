@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use rusqlite::Connection;
-use sqlx::PgConnection;
 use stanchion_store::StoreError;
+use stanchion_store::postgres::{Executor, query_as};
 
 use super::Schema;
 
@@ -131,10 +131,10 @@ pub(super) fn tables(
 /// Finds the columns of PostgreSQL for those of a SQLite file.
 pub(super) async fn compare(
     tables: Vec<Table>,
-    postgres: &mut PgConnection,
+    postgres: &mut dyn Executor,
     schema: &Schema,
 ) -> Result<Comparison, StoreError> {
-    let found = sqlx::query_as(COLUMNS_POSTGRES).fetch_all(postgres);
+    let found = query_as(COLUMNS_POSTGRES).fetch_all(postgres);
     let found: Vec<(String, String, String, String)> = found.await?;
     let mut comparison = Comparison::default();
     for (schema, table, column, kind) in found {

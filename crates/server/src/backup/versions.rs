@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rusqlite::Connection;
-use sqlx::AssertSqlSafe;
+use stanchion_store::postgres::{query_as, query_scalar};
 use stanchion_store::{Backend, Postgres, Store, StoreError};
 
 const COMPONENTS_SQLITE: &str = include_str!("components_sqlite.sql");
@@ -31,10 +31,10 @@ fn read_sqlite(connection: &Connection) -> Result<Versions, StoreError> {
 }
 
 async fn read_postgres(postgres: &Postgres) -> Result<Versions, StoreError> {
-    let components = sqlx::query_as::<_, (String, String)>(COMPONENTS_POSTGRES);
+    let components = query_as::<(String, String)>(COMPONENTS_POSTGRES);
     let mut versions = Versions::new();
     for (component, table) in components.fetch_all(postgres.pool()).await? {
-        let version = sqlx::query_scalar(AssertSqlSafe(VERSION.replace("{table}", &table)));
+        let version = query_scalar(VERSION.replace("{table}", &table)).unprepared();
         versions.insert(component, version.fetch_one(postgres.pool()).await?);
     }
     Ok(versions)

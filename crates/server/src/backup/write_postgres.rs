@@ -2,8 +2,8 @@
 
 use rusqlite::Connection;
 use rusqlite::types::ValueRef;
-use sqlx::{AssertSqlSafe, Executor as _, PgConnection};
 use stanchion_kernel::Uuid;
+use stanchion_store::postgres::{Executor, query, query_scalar, script};
 use stanchion_store::{Postgres, StoreError};
 use tokio::sync::mpsc;
 
@@ -38,7 +38,9 @@ pub(super) async fn copy(
     schema: &Schema,
 ) -> Result<(), ArchiveError> {
     let mut tx = postgres.begin().await?;
-    tx.execute(sqlx::raw_sql(BEGIN))
+    tx.remove_timeout();
+    script(BEGIN)
+        .execute(&mut tx)
         .await
         .map_err(StoreError::from)?;
     check_unused(&mut tx).await?;
@@ -54,28 +56,29 @@ pub(super) async fn copy(
     // Without statistics, the first statements would read whole tables.
     let tables: Vec<&str> = all.pairs.iter().map(|pair| &*pair.postgres).collect();
     let analyze = ANALYZE.replace("{tables}", &tables.join(", "));
-    tx.execute(AssertSqlSafe(analyze))
+    script(analyze)
+        .execute(&mut tx)
         .await
         .map_err(StoreError::from)?;
-    tx.commit().await.map_err(StoreError::of_commit)?;
+    tx.commit().await?;
     Ok(())
 }
 
 /// Marks an unused database as incomplete, with an instance that has no id. [`copy`] replaces it.
 pub(super) async fn mark(postgres: &Postgres) -> Result<(), ArchiveError> {
-    let mark = sqlx::query(MARK).bind(Uuid::nil()).bind([0_u8; 32]);
-    let marked = mark.execute(postgres.pool()).await;
+    let mark = query(MARK).bind(Uuid::nil()).bind([0_u8; 32]);
+    let marked = mark.execute(postgres.pool().for_writes()).await;
     marked.map_err(StoreError::of_commit)?;
-    check_unused(&mut *postgres.acquire().await?).await
+    check_unused(&mut postgres.acquire().await?).await
 }
 
 /// Checks that no server or command has used the database. Migrations and incomplete restores do not count as use.
-pub(super) async fn check_unused(postgres: &mut PgConnection) -> Result<(), ArchiveError> {
-    let has_tables = sqlx::query_scalar(HAS_TABLES).fetch_one(&mut *postgres);
+pub(super) async fn check_unused(postgres: &mut dyn Executor) -> Result<(), ArchiveError> {
+    let has_tables = query_scalar::<bool>(HAS_TABLES).fetch_one(&mut *postgres);
     if !has_tables.await.map_err(StoreError::from)? {
         return Ok(());
     }
-    let is_used = sqlx::query_scalar(IS_USED).fetch_one(postgres).await;
+    let is_used = query_scalar::<bool>(IS_USED).fetch_one(postgres).await;
     if is_used.map_err(StoreError::from)? {
         return Err(ArchiveError::TargetInUse(
             "the PostgreSQL database".to_owned(),
@@ -86,12 +89,12 @@ pub(super) async fn check_unused(postgres: &mut PgConnection) -> Result<(), Arch
 
 async fn copy_table(
     database: Connection,
-    tx: &mut PgConnection,
+    tx: &mut dyn Executor,
     pair: &Pair,
 ) -> Result<Connection, StoreError> {
     // Migrations can add rows.
     let delete = format!("DELETE FROM {}", pair.postgres);
-    tx.execute(AssertSqlSafe(delete)).await?;
+    script(delete).execute(&mut *tx).await?;
     let (batches, mut queue) = mpsc::channel(1);
     let kinds: Vec<Kind> = pair
         .columns
@@ -103,7 +106,7 @@ async fn copy_table(
     let reading = blocking(move || read_batches(database, &read, &kinds, &batches));
     let writing = async {
         while let Some(batch) = queue.recv().await {
-            let mut insert = sqlx::query(AssertSqlSafe(write.clone()));
+            let mut insert = query(write.clone());
             for values in batch {
                 insert = match values {
                     Values::Integer(values) => insert.bind(values),

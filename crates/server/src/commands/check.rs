@@ -15,6 +15,7 @@ use stanchion_limits_api::{BackendWord, buckets};
 use stanchion_shop::images::sandbox;
 use stanchion_shop::{ImageSettings, Redis};
 use stanchion_store::objects::{Objects, ObjectsError, place};
+use stanchion_store::postgres::query_as;
 use stanchion_store::{Backend, Store, StoreError};
 use tokio::time::timeout;
 
@@ -247,8 +248,9 @@ async fn durability(store: &Store) -> anyhow::Result<String> {
     Ok(match store.backend() {
         Backend::Sqlite(_) => "acknowledged writes survive a crash and a power failure".to_owned(),
         Backend::Postgres(postgres) => {
-            let settings = sqlx::query_as(SETTINGS).fetch_one(postgres.pool());
-            let (standbys, commit, fsync): (String, String, bool) = settings.await?;
+            let settings = query_as(SETTINGS).fetch_one(postgres.pool());
+            let (standbys, commit, fsync): (String, String, bool) =
+                settings.await.map_err(StoreError::from)?;
             if fsync {
                 describe(&standbys, &commit)
             } else {

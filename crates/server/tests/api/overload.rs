@@ -7,10 +7,10 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use serde_json::json;
-use sqlx::Executor as _;
 use stanchion_guard::{Class, ClientId};
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::Start;
+use stanchion_store::postgres::{query_scalar, script};
 use stanchion_store::{Backend, StoreError};
 use stanchion_testkit::{eventually, hold};
 use stanchion_web::auth::{ApiKey, Scope};
@@ -86,13 +86,13 @@ async fn postgres_ends_a_statement_whose_caller_is_gone() {
     };
     let sleeps = "SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'";
     let sleeps = async || -> bool {
-        sqlx::query_scalar(sleeps)
+        query_scalar(sleeps)
             .fetch_one(postgres.pool())
             .await
             .unwrap()
     };
     tokio::select! {
-        _ = postgres.timed("sleep", postgres.pool().execute("SELECT pg_sleep(60)")) => {}
+        _ = postgres.timed("sleep", script("SELECT pg_sleep(60)").execute(postgres.pool())) => {}
         () = eventually("the statement runs", SOON, sleeps) => {}
     }
     let before_its_timeout = Duration::from_secs(6);

@@ -11,6 +11,7 @@ use stanchion::backup::{
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::feed::{Change, Kind, append};
 use stanchion_store::objects::{ObjectKey, Objects};
+use stanchion_store::postgres::query;
 use stanchion_store::{Backend, MIGRATIONS, Migration, Migrations, Store, StoreConfig, StoreError};
 use stanchion_testkit::{Postgres, SqliteFile, TempDir, assert_matches};
 use tokio::sync::Notify;
@@ -238,7 +239,7 @@ async fn the_next_release_restores_its_data_from_a_backup_of_this_one(shop: Shop
         }
         Backend::Postgres(postgres) => {
             let insert = "INSERT INTO stanchion_next.notes VALUES (repeat('0', 32)::uuid, to_timestamp(1), true, '[7]')";
-            sqlx::query(insert).execute(postgres.pool()).await.unwrap();
+            query(insert).execute(postgres.pool()).await.unwrap();
         }
     }
     shop.back_up("monday", false).await.unwrap();
