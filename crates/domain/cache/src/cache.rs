@@ -236,6 +236,17 @@ where
         if let Some(shared) = self.0.shared.get() {
             shared.record(None, transaction, &self.0.feed);
         }
+        self.outdate_entries();
+    }
+
+    /// Like [`Cache::forget_all_after`], for a change that the feed has not delivered yet. As after [`Cache::evict`], no value in Redis
+    /// is used until the feed was read again.
+    pub fn outdate(&self) {
+        self.distrust_shared();
+        self.outdate_entries();
+    }
+
+    fn outdate_entries(&self) {
         let now = self.0.clock.monotonic();
         self.0.table.forget_all(match self.0.feed.state(now) {
             FeedState::Current => now,

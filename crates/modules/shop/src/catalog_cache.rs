@@ -2,6 +2,7 @@ mod audit;
 mod codec;
 mod follow;
 mod load;
+mod pending;
 mod written;
 
 use std::sync::Arc;
@@ -27,6 +28,7 @@ use crate::page::{ProductPage, Reader};
 use crate::problems::{from_catalog, to_problem};
 use crate::settings::{CachePolicy, CacheSection};
 use audit::Auditor;
+use pending::PendingWrites;
 pub use written::Written;
 
 /// Topic in the change feed of entries that an operator removes. The key is the id of a product, or [`ALL`].
@@ -161,6 +163,8 @@ pub struct CatalogCache {
     /// The product that has a slug, or else the last one that had it.
     slugs: Slugs,
     lists: Lists,
+    pending_products: Arc<PendingWrites<Uuid>>,
+    pending_slugs: Arc<PendingWrites<String>>,
     auditor: Arc<Auditor>,
     write_through: bool,
 }
@@ -228,6 +232,8 @@ impl CatalogCache {
             products,
             slugs,
             lists,
+            pending_products: Arc::default(),
+            pending_slugs: Arc::default(),
             store: store.clone(),
             supply: SharedSupply::new(catalog.clone(), stock),
             catalog,
@@ -300,6 +306,7 @@ impl CatalogCache {
         freshness: Freshness,
         caller: Option<&Caller>,
     ) -> Result<Cached<Option<Arc<CachedProduct>>>, Problem> {
+        self.pending_products.wait(&id).await;
         // A page with a known change has no entry. One that is merely outdated can only have old breadcrumbs.
         let if_error = (freshness != Freshness::Latest).then_some(Need::Recent);
         let load = || self.load(id, caller);
@@ -317,6 +324,9 @@ impl CatalogCache {
         id: Uuid,
         freshness: Freshness,
     ) -> Option<Cached<Option<Arc<CachedProduct>>>> {
+        if self.pending_products.contains(&id) {
+            return None;
+        }
         let found = self
             .products
             .try_get(&id, freshness.need()?, || self.load(id, None))?;
@@ -336,6 +346,7 @@ impl CatalogCache {
         freshness: Freshness,
         caller: Option<&Caller>,
     ) -> Result<Cached<Option<Uuid>>, Problem> {
+        self.pending_slugs.wait(slug).await;
         // A slug with a known change has no entry. One that is merely outdated probably still belongs to its product.
         let if_error = (freshness != Freshness::Latest).then_some(Need::Recent);
         let load = || self.load_id(slug, caller);
@@ -349,6 +360,9 @@ impl CatalogCache {
         slug: &String,
         freshness: Freshness,
     ) -> Option<Cached<Option<Uuid>>> {
+        if self.pending_slugs.contains(slug) {
+            return None;
+        }
         self.slugs
             .try_get(slug, freshness.need()?, || self.load_id(slug, None))
     }
@@ -382,17 +396,6 @@ impl CatalogCache {
             self.guard.check(Class::Lists, caller)?;
         }
         Ok(())
-    }
-
-    /// Applies all committed changes. Call it after each commit, before the write is acknowledged, so that later reads contain it.
-    ///
-    /// If the feed cannot be read, an outage may be beginning, so it evicts only the `written` products. Lists and other slugs stay
-    /// as stale copies.
-    pub async fn apply_write(&self, written: impl Into<Written>) {
-        let written = written.into();
-        if self.invalidator.catch_up().await.is_err() {
-            self.evict(&written);
-        }
     }
 
     /// Applies all committed changes if the feed can be read. Call it before a write is rejected because of the present state of a

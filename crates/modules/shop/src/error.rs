@@ -144,6 +144,7 @@ impl ShopError {
         match self {
             Self::Catalog(CatalogError::Store(error))
             | Self::Stock(StockError::Store(error))
+            | Self::Once(OnceError::Store(error))
             | Self::Store(error) => Some(error),
             _ => None,
         }

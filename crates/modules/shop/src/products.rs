@@ -46,8 +46,8 @@ pub(crate) const ATTEMPTS: u32 = 5;
 
 /// The products of a process, with their cache and their stock. Cheap to clone.
 ///
-/// Every write fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. It is applied to the cache before it
-/// returns, so that the next read of this process contains it. Only the writes of a handle from [`Products::by`] are recorded in the history.
+/// Every write fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. Once it has returned, each read of
+/// this process contains it, also from the cache. Only the writes of a handle from [`Products::by`] are recorded in the history.
 #[derive(Clone, Debug)]
 pub struct Products {
     shared: Arc<Shared>,
@@ -209,12 +209,16 @@ impl Products {
             .await
         };
         // A retry acknowledges the write too, and another server may have made it.
-        let written = |(KeyedResponse::First(response) | KeyedResponse::Repeated(response)): &KeyedResponse| {
-            let created = serde_json::from_slice::<Created>(&response.body);
-            let (ids, slug) = created.map_or((None, None), |product| {
-                (Some(vec![product.id]), product.slug)
-            });
-            Written { ids, slug }
+        let written = |keyed: &KeyedResponse| {
+            let (KeyedResponse::First(response) | KeyedResponse::Repeated(response)) = keyed;
+            match serde_json::from_slice::<Created>(&response.body) {
+                Ok(Created { id, slug }) => Written {
+                    ids: Some(vec![id]),
+                    slug,
+                    is_complete: matches!(keyed, KeyedResponse::First(_)),
+                },
+                Err(_) => Written::default(),
+            }
         };
         self.write(create, written).await
     }
@@ -247,7 +251,11 @@ impl Products {
             })
             .await
         };
-        self.write(create, |product| Written::from(product)).await
+        let written = |product: &Product| Written {
+            is_complete: true,
+            ..product.into()
+        };
+        self.write(create, written).await
     }
 
     /// Changes a product, its variants and their quantities in one transaction. The stock of a variant moves to its new SKU, and that of a
@@ -263,13 +271,10 @@ impl Products {
         precondition: &Precondition,
         write_off: WriteOff,
     ) -> Result<Product, ShopError> {
-        let written = |(product, bundles): &(Product, Vec<Uuid>)| Written {
-            ids: Some([&[product.id], &bundles[..]].concat()),
-            ..Written::from(product)
-        };
         // Boxed, so that the middleware does not copy the state of a transaction.
         let save = Box::pin(self.save(id, edit, precondition, write_off));
-        Ok(self.write(save, written).await?.0)
+        let (product, _) = self.write(save, |(_, written)| written.clone()).await?;
+        Ok(product)
     }
 
     /// Deletes a product, and writes off the stock of its variants in the same transaction.

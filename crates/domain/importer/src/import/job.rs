@@ -225,7 +225,7 @@ impl Job<'_> {
             return Ok(None);
         };
         let importer = &self.run.importer;
-        let mut tx = importer.store.begin().await?;
+        let mut tx = importer.store.begin_with_reads().await?;
         match importer.catalog.lock_product(&mut tx, id).await {
             Ok(product) => stored.insert(product),
             Err(CatalogError::NotFound) => return Ok(None),
@@ -360,7 +360,7 @@ impl Job<'_> {
                 importer.store.begin().await?.rollback().await?;
                 tokio::time::sleep(SQLITE_PAUSE).await;
             }
-            tx = Some(importer.store.begin().await?);
+            tx = Some(importer.store.begin_with_reads().await?);
         }
         let clock = importer.store.clock();
         let started = clock.monotonic();

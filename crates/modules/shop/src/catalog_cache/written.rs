@@ -1,24 +1,30 @@
-//! Eviction after a write that the change feed cannot deliver.
+//! How this server's own writes reach its cache.
 
 use stanchion_catalog::Product;
 use stanchion_kernel::Uuid;
+use stanchion_store::Backend;
+use tokio::sync::watch;
 
 use super::CatalogCache;
 
 /// The products that a write has changed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Written {
     /// Their ids; `None` if they are unknown, so that any cached product may be outdated.
     pub ids: Option<Vec<Uuid>>,
     /// The slug of the written product afterwards, if the write can have changed it.
     pub slug: Option<String>,
+    /// Whether `ids` and `slug` name everything that has changed, apart from lists. That is not so if a bundle's availability can change.
+    pub is_complete: bool,
 }
 
 impl From<Vec<Uuid>> for Written {
     fn from(ids: Vec<Uuid>) -> Self {
         let ids = Some(ids);
-        let slug = None;
-        Self { ids, slug }
+        Self {
+            ids,
+            ..Self::default()
+        }
     }
 }
 
@@ -26,8 +32,10 @@ impl From<Vec<Uuid>> for Written {
 impl From<Option<Uuid>> for Written {
     fn from(id: Option<Uuid>) -> Self {
         let ids = id.map(|id| vec![id]);
-        let slug = None;
-        Self { ids, slug }
+        Self {
+            ids,
+            ..Self::default()
+        }
     }
 }
 
@@ -36,11 +44,57 @@ impl From<&Product> for Written {
         Self {
             ids: Some(vec![product.id]),
             slug: Some(product.fields.slug.clone()),
+            is_complete: false,
         }
     }
 }
 
 impl CatalogCache {
+    /// Makes later reads contain a write. Call it after each commit, before the write is acknowledged.
+    ///
+    /// It reads the change feed. On PostgreSQL, that happens in the background if `written` [is complete](Written::is_complete).
+    ///
+    /// If the feed cannot be read, an outage may be beginning, so it evicts only the `written` products. Lists and other slugs stay
+    /// as stale copies.
+    pub async fn apply_write(&self, written: impl Into<Written>) {
+        let written = written.into();
+        if written.is_complete && matches!(self.store.backend(), Backend::Postgres(_)) {
+            self.apply_in_background(written);
+        } else {
+            self.catch_up_or_evict(&written).await;
+        }
+    }
+
+    /// Makes the readers of the written products wait instead of the writer. The timeout of the feed's read bounds that wait.
+    fn apply_in_background(&self, written: Written) {
+        let (applying, write) = watch::channel(());
+        for id in written.ids.iter().flatten() {
+            self.pending_products.insert(*id, &write);
+        }
+        if let Some(slug) = &written.slug {
+            self.pending_slugs.insert(slug.clone(), &write);
+        }
+        // Every write concerns all lists, so their readers would hardly ever stop waiting.
+        self.lists.outdate();
+        let cache = self.clone();
+        tokio::spawn(async move {
+            cache.catch_up_or_evict(&written).await;
+            for id in written.ids.iter().flatten() {
+                cache.pending_products.remove(id, &write);
+            }
+            if let Some(slug) = &written.slug {
+                cache.pending_slugs.remove(slug, &write);
+            }
+            drop(applying);
+        });
+    }
+
+    async fn catch_up_or_evict(&self, written: &Written) {
+        if self.invalidator.catch_up().await.is_err() {
+            self.evict(written);
+        }
+    }
+
     /// Removes the written products and their new slug. Any list may depend on them, so all lists become stale.
     pub(super) fn evict(&self, written: &Written) {
         match &written.ids {

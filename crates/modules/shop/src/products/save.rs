@@ -23,6 +23,7 @@ pub(super) use self::counts::Counts;
 pub(crate) use self::counts::VariantCount;
 use super::import::applied;
 use super::{Products, WriteOff, retried};
+use crate::catalog_cache::Written;
 use crate::error::ShopError;
 
 mod counts;
@@ -45,14 +46,14 @@ struct Plan {
 }
 
 impl Products {
-    /// Applies an edit. Returns the product afterwards, and the ids of the other products that have changed.
+    /// Applies an edit. Returns the product afterwards, and the changes for the cache.
     pub(super) async fn save(
         &self,
         id: Uuid,
         edit: &ProductEdit,
         precondition: &Precondition,
         write_off: WriteOff,
-    ) -> Result<(Product, Vec<Uuid>), ShopError> {
+    ) -> Result<(Product, Written), ShopError> {
         let catalog = self.catalog();
         let plan = |current: &Product| {
             let input = edit.apply(Some(current), precondition, self.host().clock.now())?;
@@ -65,11 +66,19 @@ impl Products {
         let read = read.ok_or(CatalogError::NotFound)?;
         let first = plan(&read)?;
         match &first.write {
-            None if first.counts.is_empty() => return Ok((read, Vec::new())),
+            None if first.counts.is_empty() => {
+                let written = Written::from(&read);
+                return Ok((read, written));
+            }
             Some(writes) if first.counts.is_empty() && !writes[0].reaches_stock() => {
                 if let Some((saved, _)) = self.shared.writes.write(&writes[0], None).await? {
                     self.forget_statuses(&read.variants);
-                    return Ok((writes[0].applied_to(Some(read), saved), Vec::new()));
+                    let product = writes[0].applied_to(Some(read), saved);
+                    let written = Written {
+                        is_complete: !writes[0].state.concerns_bundles,
+                        ..Written::from(&product)
+                    };
+                    return Ok((product, written));
                 }
             }
             Some(writes) => self.check_shipped(&writes[0].removed).await?,
@@ -101,7 +110,11 @@ impl Products {
         })
         .await?;
         self.forget_statuses(&read.variants);
-        Ok((product, bundles))
+        let written = Written {
+            ids: Some([&[product.id], &bundles[..]].concat()),
+            ..Written::from(&product)
+        };
+        Ok((product, written))
     }
 
     /// Writes one product of an import, and applies `counts` to its SKUs. Returns `None` if the product has changed since it was read.

@@ -1,6 +1,6 @@
 //! Lets concurrent requests create and edit their products in one transaction.
 //!
-//! A batch takes as many statements as a single product, and one commit. It skips an edit whose product is locked or has changed, and that
+//! A batch takes two round trips and one commit, like a single product. It skips an edit whose product is locked or has changed, and that
 //! request then runs on its own.
 //!
 //! It expects the usual case, in which every new SKU, slug and idempotency key is free. If one is not, the batch is rolled back and each
@@ -70,7 +70,7 @@ async fn write_all(
     catalog: &Catalog,
     batch: Vec<Request>,
 ) -> Result<Vec<Outcome>, StoreError> {
-    let mut tx = host.store.begin().await?;
+    let mut tx = host.store.begin_with_reads().await?;
     let write = async {
         let (writes, once): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
         let writes: Arc<[Write]> = writes.into();
@@ -88,15 +88,21 @@ async fn write_all(
             }
             outcomes.push(saved.map(|saved| (saved, stored)));
         }
+        if outcomes.iter().all(Option::is_none) {
+            return Ok(Vec::new());
+        }
         let keep = Duration::from_secs(host.http.idempotency_retention_seconds);
         store_responses(&mut tx, responses, keep).await?;
+        // The writes travel with the commit, so it too can fail because of a single request.
+        tx.commit().await?;
         Ok::<_, ShopError>(outcomes)
     };
     match write.await {
-        Ok(outcomes) if outcomes.iter().all(Option::is_none) => Ok(Vec::new()),
-        Ok(outcomes) => tx.commit().await.map(|()| outcomes),
+        Ok(outcomes) => Ok(outcomes),
         Err(error) => match error.of_store() {
-            Some(outage @ StoreError::Unavailable(_)) => Err(outage.clone()),
+            Some(outage @ (StoreError::Unavailable(_) | StoreError::CommitUnknown(_))) => {
+                Err(outage.clone())
+            }
             _ => Ok(Vec::new()),
         },
     }

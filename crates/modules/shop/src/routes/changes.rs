@@ -212,12 +212,11 @@ async fn wait(
         if !items.is_empty() {
             add_product_ids(shop, &mut items).await?;
             // The client reads the changed products next.
-            let ids = products(&items);
-            let slug = None;
-            shop.products
-                .cache()
-                .apply_write(Written { ids, slug })
-                .await;
+            let written = Written {
+                ids: products(&items),
+                ..Written::default()
+            };
+            shop.products.cache().apply_write(written).await;
             return Ok((items, position));
         }
         if took >= longest || shop.host.stop.is_cancelled() {
