@@ -5,7 +5,7 @@
 //! 3. Check that the new slugs and SKUs are free, and choose the missing slugs.
 //! 4. Write the rows that change, and one entry of the change feed and of the history for each product.
 //!
-//! PostgreSQL needs a round trip for each statement, so it writes all products with one. SQLite is fastest with a statement for each row.
+//! PostgreSQL is fastest with one statement for all rows of a table, and SQLite with a statement for each row.
 
 mod claims;
 pub(crate) mod postgres;
@@ -20,7 +20,7 @@ use stanchion_store::feed::{Change, Kind};
 use stanchion_store::postgres::script;
 use stanchion_store::{Backend, StoreError, Tx};
 
-use self::postgres::{IfLocked, Writer};
+use self::postgres::IfLocked;
 use crate::history::record::Entry;
 use crate::model::currency;
 use crate::{Catalog, CatalogError, IMAGE_TOPIC, ImageState, Revision, Saved, Status, Write};
@@ -36,6 +36,8 @@ impl Catalog {
     /// It changes no stock, so a write that [reaches the stock](Write::reaches_stock) needs a transaction that does. Several writes give up
     /// soon at a locked row, because other writers wait for the locks that they already have.
     ///
+    /// It reads before it writes, so `tx` can come from [`begin_with_reads`](stanchion_store::Store::begin_with_reads).
+    ///
     /// # Errors
     /// [`CatalogError::SkuTaken`], [`CatalogError::SlugTaken`], [`CatalogError::TooManyCategories`], or [`CatalogError::Invalid`] for the
     /// currency. An error fails all writes, and the caller must roll `tx` back. If a concurrent transaction takes a slug or a SKU first,
@@ -50,7 +52,7 @@ impl Catalog {
         }
         match self.store.backend() {
             Backend::Sqlite(file) => sqlite::write(&self.store, file, tx, writes).await,
-            Backend::Postgres(server) => postgres::write(&self.store, server, tx, &writes).await,
+            Backend::Postgres(_) => postgres::write(&self.store, tx, &writes).await,
         }
     }
 
@@ -59,6 +61,7 @@ impl Catalog {
     ///
     /// # Errors
     /// Those of [`Catalog::write`]. At any other lock, such as that of an uncommitted SKU, `tx` soon fails with [`StoreError::Busy`].
+    /// On PostgreSQL the rows travel with the commit, so that error or a conflict can also come from [`Tx::commit`].
     pub async fn write_unless_locked(
         &self,
         tx: &mut Tx,
@@ -66,9 +69,8 @@ impl Catalog {
     ) -> Result<Vec<Option<Saved>>, CatalogError> {
         match self.store.backend() {
             Backend::Sqlite(file) => sqlite::write(&self.store, file, Some(tx), writes).await,
-            Backend::Postgres(server) => {
-                let writer = Writer::new(&self.store, server, tx);
-                writer.write(&writes, IfLocked::Skip).await
+            Backend::Postgres(_) => {
+                postgres::write_deferred(&self.store, tx, &writes, IfLocked::Skip).await
             }
         }
     }

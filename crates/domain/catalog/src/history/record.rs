@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rusqlite::Connection;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::postgres::query;
+use stanchion_store::postgres::{PgQuery, query};
 use stanchion_store::{Backend, Store, StoreError, Transaction as _, Tx};
 
 use super::diff::{Diff, category_values};
@@ -144,27 +144,31 @@ pub(crate) async fn insert(
             let step = move |connection: &Connection| insert_on_sqlite(connection, now, &entries);
             sqlite.timed(NAME, tx.run(step)).await
         }
-        Backend::Postgres(postgres) => {
-            let query = query(RECORD_POSTGRES)
-                .bind(column(&entries, |entry| entry.record.action.id))
-                .bind(column(&entries, |entry| entry.record.action.kind.as_str()))
-                .bind(column(&entries, |entry| {
-                    entry.record.action.author.id.as_str()
-                }))
-                .bind(column(&entries, |entry| {
-                    entry.record.action.author.name.as_str()
-                }))
-                .bind(column(&entries, |entry| entry.product_id))
-                .bind(column(&entries, |entry| entry.version))
-                .bind(column(&entries, |entry| entry.record.kind.as_str()))
-                .bind(column(&entries, |entry| entry.record.category.as_deref()))
-                .bind(column(&entries, |entry| entry.record.name.as_str()))
-                .bind(column(&entries, |entry| entry.record.diff.as_str()));
-            let inserted = query.execute(tx.postgres()?);
-            postgres.timed(NAME, inserted).await?;
+        Backend::Postgres(_) => {
+            insert_on_postgres(&entries).execute(tx.postgres()?).await?;
             Ok(())
         }
     }
+}
+
+/// Returns the statement of [`insert`], for a flight.
+pub(crate) fn insert_on_postgres(entries: &[Entry]) -> PgQuery {
+    query(RECORD_POSTGRES)
+        .bind(column(entries, |entry| entry.record.action.id))
+        .bind(column(entries, |entry| entry.record.action.kind.as_str()))
+        .bind(column(entries, |entry| {
+            entry.record.action.author.id.as_str()
+        }))
+        .bind(column(entries, |entry| {
+            entry.record.action.author.name.as_str()
+        }))
+        .bind(column(entries, |entry| entry.product_id))
+        .bind(column(entries, |entry| entry.version))
+        .bind(column(entries, |entry| entry.record.kind.as_str()))
+        .bind(column(entries, |entry| entry.record.category.as_deref()))
+        .bind(column(entries, |entry| entry.record.name.as_str()))
+        .bind(column(entries, |entry| entry.record.diff.as_str()))
+        .named(NAME)
 }
 
 /// Like [`insert`], on SQLite's writer thread.

@@ -20,10 +20,10 @@ pub(super) struct Claims(Owners);
 
 impl Claims {
     /// Returns the lookup for the new SKUs and the preferred slugs; `None` if there are none.
-    pub(super) fn first_lookup(batch: &[Accepted<'_>]) -> Option<Lookup> {
+    pub(super) fn first_lookup<'a>(writes: impl IntoIterator<Item = &'a Write>) -> Option<Lookup> {
         let mut slugs: Vec<String> = Vec::new();
         let mut skus: Vec<&str> = Vec::new();
-        for Accepted { write, .. } in batch {
+        for write in writes {
             slugs.extend(given_slug(write).map(str::to_owned));
             slugs.extend(derived_slug(write));
             skus.extend(new_skus(write));

@@ -1,4 +1,4 @@
--- Takes the locks of a batch in one round trip. It returns a row for each locked product, or a single one without a product.
+-- Takes the locks of a batch. It returns a row for each locked product, or a single one without a product.
 SELECT clock_timestamp() AS read_at, shop.currency, shop.known_categories, p.id, p.version, p.updated_at
 FROM (
     SELECT

@@ -1,13 +1,15 @@
-//! Writes on PostgreSQL. The number of statements does not depend on the number of products.
+//! Writes on PostgreSQL. One flight locks and reads, and a second one writes, however many products there are.
+//!
+//! Only the shop's first product, a new category, and a name whose slug is in use need further round trips.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::feed::append;
-use stanchion_store::postgres::{PgQuery, PgRow, query};
+use stanchion_store::feed::append_postgres;
+use stanchion_store::postgres::{Flight, PgQuery, query};
 use stanchion_store::query::Row;
-use stanchion_store::{Postgres, Store, StoreError, Transaction as _, Tx};
+use stanchion_store::{Store, StoreError, Transaction as _, Tx};
 
 use super::claims::{Claims, Lookup, derived_slug};
 use super::{Accepted, accept, feed_entries, first_currency, lost_race, results};
@@ -34,32 +36,48 @@ const FIRST_PAUSE: Duration = Duration::from_millis(5);
 /// Writes in the caller's transaction, or in one of its own, which is retried after a conflict.
 pub(super) async fn write(
     store: &Store,
-    postgres: &Postgres,
     tx: Option<&mut Tx>,
     writes: &[Write],
 ) -> Result<Vec<Option<Saved>>, CatalogError> {
     if let Some(tx) = tx {
-        let writer = Writer::new(store, postgres, tx);
-        return writer.write(writes, IfLocked::Wait).await;
+        let (saved, flight) = plan(store, tx, writes, IfLocked::Wait).await?;
+        // The stock often comes next, and would take the errors of deferred statements for its own.
+        tx.postgres()?.send(flight).await?;
+        return Ok(saved);
     }
     let mut attempt = 1;
     loop {
-        let mut own = store.begin().await?;
-        let writer = Writer::new(store, postgres, &mut own);
-        match writer.write(writes, IfLocked::Wait).await {
-            Ok(saved) => {
-                own.commit().await?;
-                return Ok(saved);
-            }
+        match write_and_commit(store, writes).await {
             Err(CatalogError::Store(StoreError::Conflict(reason))) if attempt < ATTEMPTS => {
                 tracing::debug!(reason, "retrying a transaction after a conflict");
-                own.rollback().await?;
                 tokio::time::sleep(FIRST_PAUSE * (1 << (attempt - 1))).await;
                 attempt += 1;
             }
-            Err(error) => return Err(error),
+            outcome => return outcome,
         }
     }
+}
+
+async fn write_and_commit(
+    store: &Store,
+    writes: &[Write],
+) -> Result<Vec<Option<Saved>>, CatalogError> {
+    let mut tx = store.begin_with_reads().await?;
+    let saved = write_deferred(store, &mut tx, writes, IfLocked::Wait).await?;
+    tx.commit().await?;
+    Ok(saved)
+}
+
+/// Takes the locks now, and lets the writes travel with the commit.
+pub(super) async fn write_deferred(
+    store: &Store,
+    tx: &mut Tx,
+    writes: &[Write],
+    if_locked: IfLocked,
+) -> Result<Vec<Option<Saved>>, CatalogError> {
+    let (saved, flight) = plan(store, tx, writes, if_locked).await?;
+    tx.postgres()?.defer(flight).await?;
+    Ok(saved)
 }
 
 /// What happens to a write whose rows another transaction has locked.
@@ -69,121 +87,111 @@ pub(super) enum IfLocked {
     Skip,
 }
 
-pub(super) struct Writer<'a> {
-    store: &'a Store,
-    postgres: &'a Postgres,
-    tx: &'a mut Tx,
-}
-
-/// The result of [`LOCK`].
+/// The result of the first flight.
 #[derive(Default)]
 struct Locked {
     now: Timestamp,
     currency: Option<String>,
     known_categories: i64,
     products: HashMap<Uuid, Revision>,
+    /// The owners of the new SKUs and the preferred slugs.
+    owners: Vec<Owner>,
 }
 
-impl<'a> Writer<'a> {
-    pub(super) fn new(store: &'a Store, postgres: &'a Postgres, tx: &'a mut Tx) -> Self {
-        Self {
-            store,
-            postgres,
-            tx,
-        }
+/// Locks the products and checks the writes. Returns their results, and the flight that stores them.
+async fn plan(
+    store: &Store,
+    tx: &mut Tx,
+    writes: &[Write],
+    if_locked: IfLocked,
+) -> Result<(Vec<Option<Saved>>, Flight), CatalogError> {
+    let keys = category_keys(writes);
+    let mut locked = lock(tx, writes, &keys, if_locked).await?;
+    if let (None, Some(first)) = (&locked.currency, first_currency(writes)) {
+        let set = prices::FIRST_CURRENCY.query(store).bind(first.to_owned());
+        set.run_in(tx, |_| Ok(())).await?;
+        // Another transaction may have been faster.
+        locked = lock(tx, writes, &keys, if_locked).await?;
     }
-
-    pub(super) async fn write(
-        mut self,
-        writes: &[Write],
-        if_locked: IfLocked,
-    ) -> Result<Vec<Option<Saved>>, CatalogError> {
-        if writes.len() > 1 || if_locked == IfLocked::Skip {
-            self.tx.shorten_lock_timeout().await?;
-        }
-        let keys = category_keys(writes);
-        let mut locked = self.lock(writes, &keys, if_locked).await?;
-        if let (None, Some(first)) = (&locked.currency, first_currency(writes)) {
-            let set = prices::FIRST_CURRENCY
-                .query(self.store)
-                .bind(first.to_owned());
-            set.run_in(self.tx, |_| Ok(())).await?;
-            // Another transaction may have been faster.
-            locked = self.lock(writes, &keys, if_locked).await?;
-        }
-        let currency = locked.currency.as_deref();
-        let mut batch = accept(writes, &locked.products, currency, locked.now)?;
-        if batch.is_empty() {
-            return Ok(results(writes.len(), batch));
-        }
-        if usize::try_from(locked.known_categories) != Ok(keys.len()) {
-            // A skipped write must not leave its categories behind.
-            let keys = category_keys(batch.iter().map(|new| new.write));
-            categories::add(self.store, self.tx, &keys).await?;
-        }
-        let mut claims = Claims::default();
-        let found = self.look_up(Claims::first_lookup(&batch)).await?;
-        claims.take_preferred(&mut batch, found)?;
-        let found = self.look_up(Claims::second_lookup(&batch)).await?;
+    let currency = locked.currency.as_deref();
+    let mut batch = accept(writes, &locked.products, currency, locked.now)?;
+    if batch.is_empty() {
+        return Ok((results(writes.len(), batch), Flight::new()));
+    }
+    if usize::try_from(locked.known_categories) != Ok(keys.len()) {
+        // A skipped write must not leave its categories behind.
+        let keys = category_keys(batch.iter().map(|new| new.write));
+        categories::add(store, tx, &keys).await?;
+    }
+    let mut claims = Claims::default();
+    claims.take_preferred(&mut batch, locked.owners)?;
+    if let Some(lookup) = Claims::second_lookup(&batch) {
+        let found = find_owners(lookup).fetch_all(tx.postgres()?).await?;
         claims.take_alternatives(&mut batch, found);
-        for (name, statement) in statements(&batch, locked.now) {
-            self.run(name, statement).await.map_err(lost_race)?;
-        }
-        let entries = batch.iter().filter_map(Accepted::to_entry).collect();
-        record::insert(self.store, self.tx, entries).await?;
-        let changes = feed_entries(&batch);
-        append(self.tx, changes).await?;
-        Ok(results(writes.len(), batch))
     }
+    let flight = statements(&batch, locked.now);
+    Ok((results(writes.len(), batch), flight))
+}
 
-    async fn lock(
-        &mut self,
-        writes: &[Write],
-        categories: &[&str],
-        if_locked: IfLocked,
-    ) -> Result<Locked, StoreError> {
-        let slug = match writes {
-            [single] => derived_slug(single),
-            _ => None,
-        };
-        let features: &[&str] = match if_locked {
-            IfLocked::Wait => &[],
-            IfLocked::Skip => &["skip"],
-        };
-        let mut lock = query(LOCK.text(Dialect::Postgres, features))
-            .bind(of_each(writes, |write| write.id))
-            .bind(writes.iter().any(Write::adds_product))
-            .bind(categories)
-            .bind(slug);
-        if if_locked == IfLocked::Skip {
-            let (variants, products) = changed_variants(writes);
-            lock = lock.bind(variants).bind(products);
-        }
-        let mut locked = Locked::default();
-        for row in self.run("product_lock", lock).await? {
-            let row = Row::Postgres(&row);
-            locked.now = row.time("read_at")?;
-            locked.currency = row.get("currency")?;
-            locked.known_categories = row.get("known_categories")?;
-            if let Some(id) = row.get("id")? {
-                locked.products.insert(id, read_revision(&row)?);
-            }
-        }
-        Ok(locked)
+/// Sends the first flight. It writes nothing, so `BEGIN` can travel with it.
+async fn lock(
+    tx: &mut Tx,
+    writes: &[Write],
+    categories: &[&str],
+    if_locked: IfLocked,
+) -> Result<Locked, StoreError> {
+    let mut flight = Flight::new();
+    if writes.len() > 1 || if_locked == IfLocked::Skip {
+        flight.add(Tx::short_lock_timeout());
     }
+    let rows = flight.add(lock_rows(writes, categories, if_locked));
+    // As a statement of its own, the lookup sees the slug that the previous holder of the lock has taken.
+    let owners = Claims::first_lookup(writes).map(|lookup| flight.add(find_owners(lookup)));
+    let mut responses = tx.postgres()?.send(flight).await?;
 
-    async fn look_up(&mut self, lookup: Option<Lookup>) -> Result<Vec<Owner>, StoreError> {
-        let Some([slugs, skus]) = lookup else {
-            return Ok(Vec::new());
-        };
-        let find = owners::FIND.query(self.store).bind(slugs).bind(skus);
-        find.run_in(self.tx, Owner::read).await
+    let mut locked = Locked::default();
+    for row in responses.all(rows)? {
+        let row = Row::Postgres(&row);
+        locked.now = row.time("read_at")?;
+        locked.currency = row.get("currency")?;
+        locked.known_categories = row.get("known_categories")?;
+        if let Some(id) = row.get("id")? {
+            locked.products.insert(id, read_revision(&row)?);
+        }
     }
+    if let Some(owners) = owners {
+        locked.owners = responses.all(owners)?;
+    }
+    Ok(locked)
+}
 
-    async fn run(&mut self, name: &'static str, query: PgQuery) -> Result<Vec<PgRow>, StoreError> {
-        let rows = query.fetch_all(self.tx.postgres()?);
-        Ok(self.postgres.timed(name, rows).await?)
+fn lock_rows(writes: &[Write], categories: &[&str], if_locked: IfLocked) -> PgQuery {
+    let slug = match writes {
+        [single] => derived_slug(single),
+        _ => None,
+    };
+    let features: &[&str] = match if_locked {
+        IfLocked::Wait => &[],
+        IfLocked::Skip => &["skip"],
+    };
+    let mut lock = query(LOCK.text(Dialect::Postgres, features))
+        .bind(of_each(writes, |write| write.id))
+        .bind(writes.iter().any(Write::adds_product))
+        .bind(categories)
+        .bind(slug);
+    if if_locked == IfLocked::Skip {
+        let (variants, products) = changed_variants(writes);
+        lock = lock.bind(variants).bind(products);
     }
+    lock.named("product_lock")
+}
+
+fn find_owners([slugs, skus]: Lookup) -> PgQuery<Owner> {
+    query(owners::FIND.postgres())
+        .bind(slugs)
+        .bind(skus)
+        .named("product_owners")
+        .map(|row| Owner::read(&Row::Postgres(&row)))
 }
 
 /// Returns the ids of the stored variants that change, and the id of the product of each.
@@ -195,29 +203,34 @@ fn changed_variants(writes: &[Write]) -> (Vec<Uuid>, Vec<Uuid>) {
     ids.unzip()
 }
 
-/// Returns the statements that write a batch, in order and with their names for metrics.
-fn statements(batch: &[Accepted<'_>], now: Timestamp) -> Vec<(&'static str, PgQuery)> {
+/// Returns the statements that write a batch, its history and its entries of the change feed.
+fn statements(batch: &[Accepted<'_>], now: Timestamp) -> Flight {
     let rewritten: Vec<_> = batch.iter().filter(|new| new.rewrites_product()).collect();
     let replaced = rewritten.iter().filter(|new| !new.write.is_new());
     let replaced: Vec<Uuid> = replaced.map(|new| new.write.id).collect();
     let removed = batch.iter().flat_map(|new| &new.write.removed);
     let removed: Vec<Uuid> = removed.map(|variant| variant.id).collect();
-    let mut statements = Vec::new();
+    let mut flight = Flight::new();
     if !replaced.is_empty() {
         let leave = query(LEAVE_CATEGORIES.postgres()).bind(json(&replaced));
-        statements.push(("product_leave_categories", leave));
+        flight.add(leave.named("product_leave_categories"));
     }
     if !rewritten.is_empty() {
-        statements.push(("product_write", write_products(&rewritten)));
+        flight.add(write_products(&rewritten).map_err(lost_race));
     }
     if !removed.is_empty() {
         let remove = query(REMOVE_VARIANTS.postgres()).bind(json(&removed));
-        statements.push(("variant_delete", remove));
+        flight.add(remove.named("variant_delete"));
     }
     if batch.iter().any(|new| !new.write.variants.is_empty()) {
-        statements.push(("variant_write", write_variants(batch, now)));
+        flight.add(write_variants(batch, now).map_err(lost_race));
     }
-    statements
+    let entries: Vec<_> = batch.iter().filter_map(Accepted::to_entry).collect();
+    if !entries.is_empty() {
+        flight.add(record::insert_on_postgres(&entries));
+    }
+    flight.add(append_postgres(&feed_entries(batch)));
+    flight
 }
 
 fn write_products(batch: &[&Accepted<'_>]) -> PgQuery {
@@ -230,7 +243,7 @@ fn write_products(batch: &[&Accepted<'_>]) -> PgQuery {
         .bind(of_each(batch, |new| new.listing()))
         .bind(of_each(batch, |new| new.write.is_edited));
     let fields: Vec<_> = batch.iter().map(|&new| &new.write.fields).collect();
-    bind_columns(query, PRODUCT_COLUMNS, &fields)
+    bind_columns(query, PRODUCT_COLUMNS, &fields).named("product_write")
 }
 
 /// Also revises the products that are not rewritten, each of which has a changed variant.
@@ -259,7 +272,7 @@ fn write_variants(batch: &[Accepted<'_>], now: Timestamp) -> PgQuery {
         .bind(revised)
         .bind(now.to_datetime());
     let fields: Vec<_> = rows.iter().map(|&(_, variant)| &variant.fields).collect();
-    bind_columns(query, VARIANT_COLUMNS, &fields)
+    bind_columns(query, VARIANT_COLUMNS, &fields).named("variant_write")
 }
 
 /// Binds an array for each column.

@@ -131,7 +131,7 @@ fn write_all(
         None => Ok(Vec::new()),
     };
     let mut claims = Claims::default();
-    let found = look_up(Claims::first_lookup(&batch))?;
+    let found = look_up(Claims::first_lookup(batch.iter().map(|new| new.write)))?;
     claims.take_preferred(&mut batch, found)?;
     let found = look_up(Claims::second_lookup(&batch))?;
     claims.take_alternatives(&mut batch, found);

@@ -2,9 +2,9 @@ use std::time::Duration;
 
 use serde_json::json;
 use stanchion_catalog::conformance::Subject;
-use stanchion_catalog::{CatalogError, ListQuery};
-use stanchion_store::{StoreConfig, StoreError};
-use stanchion_testkit::{Direction, Postgres, Proxy, assert_matches};
+use stanchion_catalog::{CatalogError, ListQuery, ProductInput};
+use stanchion_store::{StoreConfig, StoreError, Tx};
+use stanchion_testkit::{Database, Direction, Postgres, Proxy, assert_matches, eventually};
 use tokio::task::JoinSet;
 
 use crate::databases::{self, lamp};
@@ -143,4 +143,70 @@ async fn a_shared_batch_skips_locked_products_and_variants() {
         let price = product.variants[0].price.amount;
         assert_eq!((product.revision.version, price), expected);
     }
+}
+
+/// Creates a product without committing it, so that a lookup does not find its slug or its SKU yet.
+async fn uncommitted(subject: &Subject, input: ProductInput) -> Tx {
+    let mut tx = subject.store.begin().await.unwrap();
+    subject
+        .create_all(Some(&mut tx), vec![input])
+        .await
+        .unwrap();
+    tx
+}
+
+/// Runs `loser`, and commits `winner` once the loser waits for it.
+async fn lose_race<T>(database: &Database, winner: Tx, loser: impl Future<Output = T>) -> T {
+    let waiting = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    let win = async {
+        let waits = async || database.psql(waiting).await.trim() == "1";
+        eventually("the loser waits", Duration::from_secs(30), waits).await;
+        winner.commit().await.unwrap();
+    };
+    tokio::join!(loser, win).0
+}
+
+fn with_slug(sku: &str, slug: &str) -> ProductInput {
+    let mut input = lamp(sku);
+    slug.clone_into(&mut input.fields.slug);
+    input
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_write_that_loses_a_race_names_the_winner_or_takes_another_slug() {
+    let (_subject, database) = databases::postgres().await;
+    let subject = with_lock_timeout(database.url(), 30_000).await;
+    // Otherwise the writes would wait for the currency and the category.
+    subject.create(with_slug("FIRST", "first")).await;
+
+    let winner = uncommitted(&subject, with_slug("A", "a")).await;
+    let loser = subject.create_all(None, vec![with_slug("A", "lost")]);
+    let lost = lose_race(&database, winner, loser).await;
+    assert_matches!(lost, Err(CatalogError::SkuTaken { id: Some(_), .. }));
+    assert_eq!(subject.catalog.resolve_slug("lost").await.unwrap(), None);
+
+    let winner = uncommitted(&subject, with_slug("B", "lamp")).await;
+    let second = lose_race(&database, winner, subject.create(lamp("C"))).await;
+    assert_eq!(second.fields.slug, "lamp-2");
+
+    // A caller with a transaction learns of the conflict before its next statement.
+    let winner = uncommitted(&subject, with_slug("D", "d")).await;
+    let mut tx = subject.store.begin_with_reads().await.unwrap();
+    let loser = subject.create_all(Some(&mut tx), vec![with_slug("E", "d")]);
+    let lost = lose_race(&database, winner, loser).await;
+    assert_matches!(lost, Err(CatalogError::Store(StoreError::Conflict(_))));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_batch_gives_up_at_an_uncommitted_sku_and_stores_nothing() {
+    let (_subject, database) = databases::postgres().await;
+    let subject = with_lock_timeout(database.url(), 600_000).await;
+    subject.create(lamp("FIRST")).await;
+    let _other = uncommitted(&subject, with_slug("B", "other")).await;
+    let batch = subject.create_all(None, vec![lamp("A"), lamp("B")]).await;
+    assert_matches!(batch, Err(CatalogError::Store(StoreError::Busy(_))));
+    let count = "SELECT count(*) FROM stanchion_catalog.products";
+    assert_eq!(database.psql(count).await.trim(), "1");
 }
