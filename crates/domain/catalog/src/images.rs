@@ -258,13 +258,17 @@ fn read_image(row: &Row<'_>) -> Result<StoredImage, StoreError> {
     let (state, renditions) = state
         .zip(renditions)
         .unwrap_or((ImageState::Failed, Vec::new()));
+    let content_hash = row
+        .get::<Vec<u8>>("content_hash")?
+        .try_into()
+        .map_err(|_| StoreError::Corrupt("an image's hash is not 32 bytes long".to_owned()))?;
     Ok(StoredImage {
         id: row.get("id")?,
         state,
         position: row.get("position")?,
         alt: row.get("alt").unwrap_or_default(),
         original: Original {
-            content_hash: row.get("content_hash")?,
+            content_hash,
             media_type: row.lossy_text("media_type")?,
             bytes: row.get("bytes")?,
             width: row.get("width")?,

@@ -7,6 +7,7 @@ pub mod conformance;
 mod edit;
 mod error;
 mod event;
+mod find;
 pub mod history;
 mod images;
 mod lists;
@@ -41,6 +42,7 @@ pub use error::CatalogError;
 pub use event::{
     CATEGORY_TOPIC, IMAGE_TOPIC, ProductState, SAME_BREADCRUMBS, SYNONYMS_TOPIC, TOPIC,
 };
+pub use find::ProductKey;
 pub use images::LockedImages;
 pub use lists::{Position, Scanned};
 pub use migrations::MIGRATIONS;

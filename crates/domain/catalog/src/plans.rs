@@ -228,6 +228,8 @@ fn renumbered(sql: &str) -> String {
 async fn check_on_postgres(database: &Database, mut cases: Vec<Case>) {
     cases.extend([
         (&reads::PRODUCTS_POSTGRES, vec![], "variants_by_product"),
+        (&reads::PRODUCTS_POSTGRES, vec!["slugs"], "Cond: (slug"),
+        (&reads::PRODUCTS_POSTGRES, vec!["variants"], "variants_pkey"),
         (&reads::LOCK, vec![], "products"),
         (&writer::postgres::LOCK, vec![], "products"),
         (&writer::postgres::LOCK, vec!["skip"], "variants_pkey"),

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use rusqlite::Connection;
 use stanchion_kernel::Uuid;
-use stanchion_store::postgres::{Executor, query};
+use stanchion_store::postgres::{Executor, PgRow, query};
 use stanchion_store::query::Row;
 use stanchion_store::{Backend, Store, StoreError, Transaction as _, Tx};
 
@@ -221,9 +221,16 @@ async fn on_postgres(
     max_bytes: usize,
 ) -> Result<Vec<Option<Product>>, StoreError> {
     let query = query(PRODUCTS_POSTGRES.postgres()).bind(ids);
-    let rows = query.fetch_all(connection).await?;
+    from_rows(query.fetch_all(connection).await?, ids.len(), max_bytes)
+}
+
+/// Converts the rows that [`PRODUCTS_POSTGRES`] has returned for `count` ids.
+pub(crate) fn from_rows(
+    rows: Vec<PgRow>,
+    mut count: usize,
+    max_bytes: usize,
+) -> Result<Vec<Option<Product>>, StoreError> {
     let mut found: Vec<Option<Product>> = Vec::new();
-    let mut count = ids.len();
     let mut bytes = 0;
     for row in rows {
         let row = Row::Postgres(&row);

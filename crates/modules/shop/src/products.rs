@@ -17,7 +17,7 @@ use serde::Deserialize;
 use stanchion_cache::Redis;
 use stanchion_catalog::history::{Action, ActionKind};
 use stanchion_catalog::{
-    Catalog, CatalogError, Precondition, Product, ProductEdit, ProductInput, Status,
+    Catalog, CatalogError, Precondition, Product, ProductEdit, ProductInput, ProductKey, Status,
     UNTRACKED_POSTGRES, UNTRACKED_SQLITE, Variant, View, Write,
 };
 use stanchion_guard::Switch;
@@ -266,13 +266,13 @@ impl Products {
     /// variant that is removed or gets another SKU.
     pub async fn update(
         &self,
-        id: Uuid,
+        product: ProductKey<'_>,
         edit: &ProductEdit,
         precondition: &Precondition,
         write_off: WriteOff,
     ) -> Result<Product, ShopError> {
         // Boxed, so that the middleware does not copy the state of a transaction.
-        let save = Box::pin(self.save(id, edit, precondition, write_off));
+        let save = Box::pin(self.save(product, edit, precondition, write_off));
         let (product, _) = self.write(save, |(_, written)| written.clone()).await?;
         Ok(product)
     }
@@ -301,23 +301,14 @@ impl Products {
         Ok(id.ok_or(CatalogError::NotFound)?)
     }
 
-    /// Like [`Products::resolve`], for a write.
+    /// Like [`Products::resolve`], for a write. If there is no such product, the cache catches up, so that the next read does not find it
+    /// either.
     pub(crate) async fn resolve_for_write(&self, product: &ProductRef) -> Result<Uuid, ShopError> {
-        match product {
-            ProductRef::Id(id) => Ok(*id),
-            ProductRef::Slug(slug) => {
-                let id = self.catalog.resolve_slug(slug).await?;
-                self.found(id).await
-            }
-        }
-    }
-
-    /// Requires that the product of a write was found. If not, the cache catches up, so that the next read does not find it either.
-    pub(crate) async fn found(&self, id: Option<Uuid>) -> Result<Uuid, ShopError> {
-        if id.is_none() {
+        let resolved = self.resolve(product).await;
+        if resolved.as_ref().is_err_and(ShopError::depends_on_state) {
             self.shared.cache.catch_up().await;
         }
-        Ok(id.ok_or(CatalogError::NotFound)?)
+        resolved
     }
 
     /// Sets the shop's currency.

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use sqlx::{Connection as _, PgConnection};
 use stanchion_shop::{CacheSection, CatalogCache};
 use stanchion_store::feed::{Change, Kind, append};
 use stanchion_testkit::{Postgres, PostgresOptions, TempDir, assert_contains, eventually};
@@ -380,6 +381,35 @@ async fn a_manual_change_of_a_stock_level_gives_a_new_etag() {
     let change = "UPDATE stanchion_stock.stock SET on_hand = 9";
     database.psql(change).await;
     assert_ne!(read().await, old);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn only_the_readers_of_a_written_product_wait_for_a_slow_feed() {
+    let database = Postgres::shared().await.empty_database().await;
+    let shop = Shop::open(database.url()).await;
+    let server = &shop.servers[0];
+    shop.create("OTHER", json!({"slug": "other"})).await;
+    let other = "/v1/products/other";
+    let new = "/v1/products/new";
+    let list = || server.get_as(&shop.writer, "/v1/products").fetch();
+    for path in [other, &shop.path, new] {
+        server.get(path).fetch().await;
+    }
+    list().await;
+    // Only readers of the feed need this table.
+    let mut holder = PgConnection::connect(database.url()).await.unwrap();
+    let lock = sqlx::raw_sql("BEGIN; LOCK stanchion_store.feed_pruned");
+    lock.execute(&mut holder).await.unwrap();
+
+    shop.patch(&shop.path, json!({"name": "Renamed", "slug": "new"}))
+        .await;
+    // A write that had waited for the feed in vain would have made all slugs stale.
+    assert_eq!(status_of(server, other).await, "stanchion; hit");
+    assert_contains(&list().await.text().await.unwrap(), "Renamed");
+    let (by_id, by_slug) = tokio::join!(shop.name(0, &[]), server.get(new).read_json());
+    assert_eq!(by_id, "Renamed");
+    assert_eq!(by_slug["name"], "Renamed");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder, StatusCode};
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
-use stanchion_testkit::{Postgres, eventually};
+use stanchion_testkit::{Database, Direction, Postgres, Proxy, assert_contains, eventually};
 use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, Options, Pending as _, SOON, World, id_of, merged, product};
@@ -151,4 +151,92 @@ async fn new_prices_share_commits_and_do_not_wait_for_a_locked_variant() {
     assert!(!locked.is_finished());
     other.close().await.unwrap();
     assert_eq!(locked.await.unwrap(), StatusCode::OK);
+}
+
+/// Stops each write of a product in its last flight, while another session holds the advisory lock 1.
+const HOLD_WRITES: &str = "
+CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0
+    AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
+CREATE TRIGGER hold AFTER INSERT ON stanchion_catalog.changes EXECUTE FUNCTION hold()";
+
+async fn wait_for_one_row(database: &Database, source: &str) {
+    let count = format!("SELECT count(*) FROM {source}");
+    eventually(source, SOON, async || {
+        database.psql(&count).await.trim() == "1"
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn an_unknown_commit_and_a_dropped_request_still_reach_the_cache() {
+    let postgres = Postgres::shared().await;
+    let database = postgres.empty_database().await;
+    let proxy = Proxy::start(("127.0.0.1", postgres.port()));
+    let url = database.url().replace(
+        &format!(":{}/", postgres.port()),
+        &format!(":{}/", proxy.addr().port()),
+    );
+    let world = World::over(&url, Options::default()).await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let (lamp, _) = world.product(&writer, "LAMP", "active").await;
+    let path = format!("/v1/products/{}", id_of(&lamp));
+    let has_version = async |version: i64| {
+        let page: Value = world.get(&path).fetch().await.json().await.unwrap();
+        page["version"] == version
+    };
+    let start_held_write = async |price| {
+        let mut holder = PgConnection::connect(database.url()).await.unwrap();
+        sqlx::raw_sql("SELECT pg_advisory_lock(1)")
+            .execute(&mut holder)
+            .await
+            .unwrap();
+        let request = tokio::spawn(reprice(&world, &writer, &lamp, price).fetch());
+        wait_for_one_row(
+            &database,
+            "pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'",
+        )
+        .await;
+        (holder, request)
+    };
+    database.psql(HOLD_WRITES).await;
+
+    let (holder, request) = start_held_write(7).await;
+    request.abort();
+    assert!(has_version(1).await);
+    holder.close().await.unwrap();
+    eventually("the page is evicted", SOON, || has_version(2)).await;
+
+    let (holder, request) = start_held_write(8).await;
+    proxy.drop_bytes(Direction::ToClient);
+    holder.close().await.unwrap();
+    wait_for_one_row(&database, "stanchion_catalog.products WHERE version = 3").await;
+    proxy.cut();
+    proxy.heal();
+    let response = request.await.unwrap();
+    assert_eq!(response.status(), StatusCode::SERVICE_UNAVAILABLE);
+    assert_contains(&response.text().await.unwrap(), "may or may not");
+    eventually("the page is evicted", SOON, || has_version(3)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_deadlock_in_the_last_flight_of_a_new_product_is_retried() {
+    let database = Postgres::shared().await.empty_database().await;
+    let world = World::over(database.url(), Options::default()).await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    // It fails the shared transaction, and then the request's own.
+    let fail_twice = "
+        CREATE SEQUENCE attempts;
+        CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql
+            AS $$BEGIN IF nextval('public.attempts') <= 2 THEN RAISE deadlock_detected; END IF; RETURN NULL; END$$;
+        CREATE TRIGGER fail AFTER INSERT OR UPDATE ON stanchion_store.idempotency
+            FOR EACH ROW WHEN (NEW.status = 201) EXECUTE FUNCTION fail()";
+    database.psql(fail_twice).await;
+    create(&world, &writer, "LAMP", "lamp")
+        .fetch()
+        .created()
+        .await;
+    let attempts = database.psql("SELECT last_value FROM attempts").await;
+    assert_eq!(attempts.trim(), "3");
 }

@@ -3,7 +3,7 @@ use serde_json::json;
 use stanchion_kernel::Uuid;
 
 use super::{Subject, active, product_in_sizes, product_with};
-use crate::{Product, Status};
+use crate::{Product, ProductKey, Status};
 
 /// Some callers are aborted. The others must still get their results.
 pub(super) async fn concurrent_reads_get_their_own_products(subject: Subject) {
@@ -50,6 +50,19 @@ pub(super) async fn concurrent_lookups_get_their_own_results(subject: Subject) {
     ];
     let found = try_join_all(variants.map(|id| catalog.product_of_variant(id))).await;
     assert_eq!(found.expect("ids"), expected);
+
+    for keys in [
+        slugs.map(ProductKey::Slug),
+        variants.map(ProductKey::Variant),
+    ] {
+        let found = try_join_all(keys.map(|key| catalog.find_stored_product(key))).await;
+        let ids: Vec<_> = found
+            .expect("products")
+            .into_iter()
+            .map(|product| Some(product?.id))
+            .collect();
+        assert_eq!(ids, expected);
+    }
 
     let names = |key_or_slug: &'static str| async move {
         let path = catalog.category_path(key_or_slug).await.expect("a path");

@@ -11,8 +11,8 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use stanchion_catalog::{
-    CatalogError, Component, FieldError, Precondition, Product, ProductEdit, Saved, VariantWrite,
-    Write,
+    CatalogError, Component, FieldError, Precondition, Product, ProductEdit, ProductKey, Saved,
+    VariantWrite, Write,
 };
 use stanchion_kernel::Uuid;
 use stanchion_stock::{Configure, Count, Line};
@@ -49,7 +49,7 @@ impl Products {
     /// Applies an edit. Returns the product afterwards, and the changes for the cache.
     pub(super) async fn save(
         &self,
-        id: Uuid,
+        key: ProductKey<'_>,
         edit: &ProductEdit,
         precondition: &Precondition,
         write_off: WriteOff,
@@ -62,7 +62,7 @@ impl Products {
             let write = write.map(|write| Arc::from([write]));
             Ok::<_, CatalogError>(Plan { write, counts })
         };
-        let read = catalog.stored_product(id).await?;
+        let read = catalog.find_stored_product(key).await?;
         let read = read.ok_or(CatalogError::NotFound)?;
         let first = plan(&read)?;
         match &first.write {
@@ -91,7 +91,7 @@ impl Products {
             if changes_bundles {
                 lock_bundles(&mut tx).await?;
             }
-            let mut product = catalog.lock_product(&mut tx, id).await?;
+            let mut product = catalog.lock_product(&mut tx, read.id).await?;
             let Plan { write, counts } = plan(&product)?;
             let mut bundles = Vec::new();
             if let Some(writes) = &write {

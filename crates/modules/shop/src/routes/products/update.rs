@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 use serde_json::Value;
-use stanchion_catalog::{EditKind, ProductEdit, ProductView};
+use stanchion_catalog::{EditKind, ProductEdit, ProductKey, ProductView};
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IfMatch;
 use stanchion_web::extract::{MergePatch, Strict};
@@ -76,9 +76,12 @@ async fn save(
 ) -> Result<Response, Problem> {
     let precondition = precondition(shop, headers, None)?;
     let edit = permitted(caller, ProductEdit::parse(body, kind))?;
-    let id = shop.products.resolve_for_write(product).await?;
+    let key = match product {
+        ProductRef::Id(id) => ProductKey::Id(*id),
+        ProductRef::Slug(slug) => ProductKey::Slug(slug),
+    };
     let write_off = WriteOff::of(caller);
     let products = shop.products.by(caller.author());
-    let product = products.update(id, &edit, &precondition, write_off);
+    let product = products.update(key, &edit, &precondition, write_off);
     Ok(document(shop, &product.await?)?.into_response())
 }

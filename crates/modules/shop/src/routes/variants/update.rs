@@ -4,14 +4,16 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use serde_json::Value;
-use stanchion_catalog::{Audience, CatalogError, EditKind, Product, ProductEdit, VariantView};
+use stanchion_catalog::{
+    Audience, CatalogError, EditKind, Product, ProductEdit, ProductKey, VariantView,
+};
 use stanchion_kernel::Uuid;
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IfMatch;
 use stanchion_web::extract::{Id, MergePatch, Strict};
 use stanchion_web::problem::{Problem, ProblemKind};
 
-use crate::problems::{ChangeProblems, DeleteVariantProblems, to_problem};
+use crate::problems::{ChangeProblems, DeleteVariantProblems};
 use crate::routes::products::representation::{permitted, precondition, written};
 use crate::routes::products::schemas::VariantPatch;
 use crate::{Shop, WriteOff};
@@ -90,11 +92,13 @@ async fn save(
     let precondition = precondition(shop, headers, Some(variant))?;
     let edit = permitted(caller, edit)?;
     let products = shop.products.by(caller.author());
-    products.check_writable().map_err(to_problem)?;
-    let id = products.catalog().product_of_variant(variant).await;
-    let id = products.found(id.map_err(to_problem)?).await?;
     let write_off = WriteOff::of(caller);
-    let updated = products.update(id, &edit, &precondition, write_off);
+    let updated = products.update(
+        ProductKey::Variant(variant),
+        &edit,
+        &precondition,
+        write_off,
+    );
     Ok(updated.await?)
 }
 
