@@ -60,7 +60,7 @@ async fn subject(url: &str, strategy: Strategy) -> Subject {
     }
 }
 
-fn stock(store: &Store, strategy: Strategy) -> Stock {
+pub(crate) fn stock(store: &Store, strategy: Strategy) -> Stock {
     let clock = Clock::system();
     let entropy = Entropy::system();
     let ids = stanchion_kernel::Ids::new(clock.clone(), entropy.clone());

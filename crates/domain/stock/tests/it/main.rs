@@ -7,6 +7,7 @@
 mod audits;
 mod boundaries;
 mod conformance;
+mod cut_connections;
 mod databases;
 mod expiries;
 mod guards;
