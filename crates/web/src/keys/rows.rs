@@ -42,7 +42,7 @@ pub(super) async fn find_session(
         let session = KeyRecord {
             id: row.get("id")?,
             name: row.lossy_text("name")?,
-            hash: row.get("hash")?,
+            hash: hash(row)?,
             scopes: scopes.iter().map(ToString::to_string).collect(),
             queues: NameSet::default(),
             limits: NameSet::default(),
@@ -155,6 +155,12 @@ pub(super) async fn revoke(
     revoke.run_in(tx, |row| row.get("id")).await
 }
 
+fn hash(row: &Row<'_>) -> Result<[u8; 32], StoreError> {
+    row.get::<Vec<u8>>("hash")?
+        .try_into()
+        .map_err(|_| StoreError::Corrupt("a secret's hash is not 32 bytes long".to_owned()))
+}
+
 fn record(row: &Row<'_>) -> Result<KeyRecord, StoreError> {
     let creator_key = row.get::<Option<_>>("creator_key")?;
     let creator_subject = row.get::<Option<_>>("creator_subject")?;
@@ -163,7 +169,7 @@ fn record(row: &Row<'_>) -> Result<KeyRecord, StoreError> {
         id: row.get("id")?,
         // One damaged name must not fail the list of all keys.
         name: row.lossy_text("name")?,
-        hash: row.get("hash")?,
+        hash: hash(row)?,
         scopes: row.words("scopes")?,
         queues: NameSet::from_stored(row.get("queues")?),
         limits: NameSet::from_stored(row.get("limits")?),
