@@ -31,7 +31,7 @@ static DELETE: Sql = Sql::new(
     "category_delete",
     "DELETE FROM stanchion_catalog.categories WHERE key = $1 RETURNING key",
 );
-static PATH: Sql = Sql::new("category_path", include_str!("categories/path.sql"));
+pub(crate) static PATH: Sql = Sql::new("category_path", include_str!("categories/path.sql"));
 static LOCK: Sql = Sql::new("category_lock", include_str!("categories/lock.sql"));
 static SAVE: Sql = Sql::new("category_put", include_str!("categories/save.sql"));
 pub(crate) static ACTIVE: Sql = Sql::new("category_active", include_str!("categories/active.sql"));
@@ -301,22 +301,32 @@ pub(crate) async fn paths(
     store: Store,
     wanted: Vec<String>,
 ) -> Result<Vec<Vec<CategoryLink>>, StoreError> {
-    let read_link = |row: &Row<'_>| {
-        let link = CategoryLink {
-            key: row.lossy_text("key")?,
-            name: row.lossy_text("name")?,
-            slug: row.lossy_text("slug")?,
-        };
-        Ok((row.get::<String>("wanted")?, link))
-    };
     let mut unique = wanted.clone();
     unique.sort_unstable();
     unique.dedup();
     let query = PATH.query(&store).bind(texts(&unique));
-    let mut paths: HashMap<String, Vec<CategoryLink>> = HashMap::new();
-    for (key_or_slug, link) in query.read(&store, read_link).await? {
-        paths.entry(key_or_slug).or_default().push(link);
-    }
+    let paths = group_links(query.read(&store, read_link).await?);
     let path = |key_or_slug| paths.get(key_or_slug).cloned().unwrap_or_default();
     Ok(wanted.iter().map(path).collect())
+}
+
+/// Reads a row of [`PATH`]: the wanted key or slug, and one category of its path.
+pub(crate) fn read_link(row: &Row<'_>) -> Result<(String, CategoryLink), StoreError> {
+    let link = CategoryLink {
+        key: row.lossy_text("key")?,
+        name: row.lossy_text("name")?,
+        slug: row.lossy_text("slug")?,
+    };
+    Ok((row.get("wanted")?, link))
+}
+
+/// Returns the path of each wanted key or slug.
+pub(crate) fn group_links(
+    links: Vec<(String, CategoryLink)>,
+) -> HashMap<String, Vec<CategoryLink>> {
+    let mut paths: HashMap<String, Vec<CategoryLink>> = HashMap::new();
+    for (key_or_slug, link) in links {
+        paths.entry(key_or_slug).or_default().push(link);
+    }
+    paths
 }

@@ -14,6 +14,7 @@ mod lists;
 mod migrations;
 mod model;
 mod owners;
+mod pages;
 #[cfg(test)]
 mod plans;
 mod popularity;
@@ -47,6 +48,7 @@ pub use images::LockedImages;
 pub use lists::{Position, Scanned};
 pub use migrations::MIGRATIONS;
 pub use model::*;
+pub use pages::{PageContent, PartialPage, SKUS_OF_PRODUCTS};
 pub use popularity::View;
 pub use precondition::Precondition;
 pub use prices::{PartialPriorPrice, PriceChange, PriceHistory, PriorPrices};
@@ -58,7 +60,7 @@ pub use search_misses::{MissCount, SearchMiss};
 pub use synonyms::StoredSynonyms;
 pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH, MAX_FEATURED, slugify};
 pub use unreadable::{Unreadable, unreadable_in_file};
-pub use variants::{UNTRACKED_POSTGRES, UNTRACKED_SQLITE};
+pub use variants::{PricedVariants, UNTRACKED_POSTGRES, UNTRACKED_SQLITE};
 pub use view::{
     Audience, ITEM_IMAGES, ProductDetails, ProductItem, ProductSummary, ProductView, VariantView,
 };

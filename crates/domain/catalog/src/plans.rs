@@ -16,6 +16,8 @@ use crate::{
 
 const PRODUCTS: usize = 20_000;
 
+static SKUS_OF_PRODUCTS: Sql = Sql::new("stock_levels", crate::SKUS_OF_PRODUCTS);
+
 /// A statement, its features, and a part of the name of an index that it must use.
 type Case = (&'static Sql, Vec<&'static str>, &'static str);
 
@@ -230,6 +232,14 @@ async fn check_on_postgres(database: &Database, mut cases: Vec<Case>) {
         (&reads::PRODUCTS_POSTGRES, vec![], "variants_by_product"),
         (&reads::PRODUCTS_POSTGRES, vec!["slugs"], "Cond: (slug"),
         (&reads::PRODUCTS_POSTGRES, vec!["variants"], "variants_pkey"),
+        (&SKUS_OF_PRODUCTS, vec![], "variants_by_product"),
+        (&categories::PATH, vec!["products"], "products"),
+        (
+            &prices::prior::PERIODS,
+            vec!["products"],
+            "variants_by_product",
+        ),
+        (&prices::prior::PERIODS, vec!["skus"], "variants_by_sku"),
         (&reads::LOCK, vec![], "products"),
         (&writer::postgres::LOCK, vec![], "products"),
         (&writer::postgres::LOCK, vec!["skip"], "variants_pkey"),

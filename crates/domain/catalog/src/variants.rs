@@ -4,14 +4,17 @@ use std::collections::HashMap;
 
 use rusqlite::Connection;
 use stanchion_kernel::Uuid;
-use stanchion_store::postgres::{PgQuery, query};
+use stanchion_store::postgres::{Executor as _, Flight, PgQuery, query};
 use stanchion_store::query::{Query, Row};
-use stanchion_store::{Backend, Reserved, Store, StoreError, Tx};
+use stanchion_store::{Backend, Postgres, Reserved, Store, StoreError, Tx};
 
+use crate::prices::prior::FormerPrices;
 use crate::query::{check_count, check_limit, fingerprint, normalized};
 use crate::row::{read_found_variant, read_status};
 use crate::sql::{Sql, json, texts};
-use crate::{Catalog, CatalogError, FoundVariant, MAX_PAGE_BYTES, Page, Status, VariantQuery};
+use crate::{
+    Catalog, CatalogError, FoundVariant, MAX_PAGE_BYTES, Page, PriorPrices, Status, VariantQuery,
+};
 
 /// Query for the SKUs of variants that do not track their stock, as a subquery on SQLite.
 pub const UNTRACKED_SQLITE: &str =
@@ -33,6 +36,15 @@ pub(crate) static SEARCH_END: Sql = Sql::new(
     "variant_search_end",
     "SELECT sku FROM stanchion_catalog.variants WHERE sku > $1 ORDER BY sku LIMIT 1 OFFSET 2000",
 );
+
+/// Variants whose prices are exact by the database's clock.
+#[derive(Debug)]
+pub struct PricedVariants {
+    /// The variant of each SKU, as from [`Catalog::variants_by_sku`].
+    pub variants: Vec<Option<FoundVariant>>,
+    /// Their prior prices; `None` if they have not been read, for example because there are thousands of former prices.
+    pub prior: Option<PriorPrices>,
+}
 
 /// Values for the parameters of [`FIND`].
 #[derive(Default)]
@@ -97,13 +109,53 @@ impl Catalog {
             with_images,
             ..Find::default()
         };
-        let found = self.find_variants(find).await?;
-        let by_sku: HashMap<&str, &FoundVariant> = found
-            .iter()
-            .map(|found| (found.variant.fields.sku.as_str(), found))
-            .collect();
-        let found = skus.iter().map(|sku| by_sku.get(sku).copied().cloned());
-        Ok(found.collect())
+        Ok(in_order(&self.find_variants(find).await?, skus))
+    }
+
+    /// Reads variants, and the rows of the caller's statement `also`, in one round trip. `details` adds the images and the prior prices.
+    pub async fn priced_variants_with<T>(
+        &self,
+        postgres: &Postgres,
+        skus: &[&str],
+        details: bool,
+        also: PgQuery<T>,
+    ) -> Result<(PricedVariants, Vec<T>), StoreError> {
+        let find = Find {
+            features: vec!["skus", "clock"],
+            skus: texts(skus),
+            with_images: details,
+            ..Find::default()
+        };
+        let mut flight = Flight::new();
+        let rows = flight.add(find.into_query(&self.store).into_postgres());
+        let former = details.then(|| flight.add(FormerPrices::query("skus", texts(skus))));
+        let also = flight.add(also);
+        let mut responses = postgres.acquire().await?.send(flight).await?;
+
+        let rows = responses.all(rows)?;
+        let mut variants = Vec::with_capacity(rows.len());
+        for row in &rows {
+            let mut found = read_found_variant(&Row::Postgres(row))?;
+            if found.variant.price_changes_at.is_some() {
+                // All prices are those of one moment.
+                let now = Row::Postgres(&rows[0]).time("read_at")?;
+                found.variant.price = found.variant.price_at(now);
+            }
+            if let Some(image) = &mut found.image {
+                self.publish(image);
+            }
+            variants.push(found);
+        }
+        let former = match former {
+            Some(former) => FormerPrices::from_rows(&responses.all(former)?)?,
+            None => None,
+        };
+        let priced = PricedVariants {
+            prior: former
+                .map(|former| former.prior_prices(variants.iter().map(|found| &found.variant))),
+            variants: in_order(&variants, skus),
+        };
+        Ok((priced, responses.all(also)?))
     }
 
     /// Lists a page of variants by SKU, with their images. It ends early after [`MAX_PAGE_BYTES`]. Unreadable variants are left out, and
@@ -208,6 +260,17 @@ impl Catalog {
         }
         Ok(found)
     }
+}
+
+/// Returns the variant of each SKU.
+fn in_order(found: &[FoundVariant], skus: &[&str]) -> Vec<Option<FoundVariant>> {
+    let by_sku: HashMap<&str, &FoundVariant> = found
+        .iter()
+        .map(|found| (found.variant.fields.sku.as_str(), found))
+        .collect();
+    skus.iter()
+        .map(|sku| by_sku.get(sku).copied().cloned())
+        .collect()
 }
 
 /// Runs the query of [`Catalog::product_of_variant`].

@@ -1,12 +1,10 @@
 //! The stock as shoppers see it.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{Catalog, CatalogError, FoundVariant, Status, VariantFields};
 use stanchion_stock::{Level, Line, Stock, StockRow};
-use stanchion_store::SharedReads;
 use utoipa::ToSchema;
 
 /// Stock level of a SKU as shoppers see it, without counts. The values are ordered from worst to best.
@@ -50,36 +48,6 @@ pub(crate) struct Supply {
     components: HashMap<String, (Status, bool)>,
 }
 
-/// Lets concurrent product pages share the statements of [`Supply::read`]. Cheap to clone.
-#[derive(Clone, Debug)]
-pub(crate) struct SharedSupply(Arc<SharedReads<Vec<String>, Arc<Supply>, CatalogError>>);
-
-impl SharedSupply {
-    pub(crate) fn new(catalog: Catalog, stock: Stock) -> Self {
-        let read = move |pages: Vec<Vec<String>>| {
-            let catalog = catalog.clone();
-            let stock = stock.clone();
-            let count = pages.len();
-            let skus: Vec<String> = pages.into_iter().flatten().collect();
-            async move {
-                let supply = Arc::new(Supply::read(&catalog, &stock, skus).await?);
-                Ok::<_, CatalogError>(vec![supply; count])
-            }
-        };
-        let reads = SharedReads::new("stock_levels", read, |error| match error {
-            CatalogError::Store(error) => Some(error),
-            _ => None,
-        });
-        Self(Arc::new(reads))
-    }
-
-    /// Reads a supply that covers at least these SKUs.
-    pub(crate) async fn read(&self, skus: Vec<String>) -> Result<Arc<Supply>, CatalogError> {
-        let supply = self.0.read(vec![skus]).await?.pop();
-        Ok(supply.expect("a shared read returns a value for each key"))
-    }
-}
-
 impl Supply {
     /// Reads it with one statement, and with two more if there are bundles.
     pub(crate) async fn read(
@@ -87,7 +55,16 @@ impl Supply {
         stock: &Stock,
         skus: Vec<String>,
     ) -> Result<Self, CatalogError> {
-        let mut rows = stock.rows(skus).await?;
+        let rows = stock.rows(skus).await?;
+        Self::with_components(catalog, stock, rows).await
+    }
+
+    /// Reads the components of the bundles among these rows, if there are any.
+    pub(crate) async fn with_components(
+        catalog: &Catalog,
+        stock: &Stock,
+        mut rows: Vec<StockRow>,
+    ) -> Result<Self, CatalogError> {
         let skus = rows
             .iter()
             .flat_map(|row| &row.components)

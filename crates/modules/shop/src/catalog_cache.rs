@@ -22,9 +22,8 @@ use stanchion_web::auth::Caller;
 use stanchion_web::conditional::body_hash;
 use stanchion_web::{CompressOnce, Guard, Host, Problem};
 
-use crate::availability::SharedSupply;
 use crate::error::ShopError;
-use crate::page::{ProductPage, Reader};
+use crate::page::{PageReads, ProductPage, Reader};
 use crate::problems::{from_catalog, to_problem};
 use crate::settings::{CachePolicy, CacheSection};
 use audit::Auditor;
@@ -156,7 +155,7 @@ type Lists = Cache<ListKey, Arc<CachedList>, Problem>;
 pub struct CatalogCache {
     store: Store,
     catalog: Catalog,
-    supply: SharedSupply,
+    pages: Arc<PageReads>,
     guard: Guard,
     invalidator: Invalidator,
     products: Products,
@@ -235,7 +234,7 @@ impl CatalogCache {
             pending_products: Arc::default(),
             pending_slugs: Arc::default(),
             store: store.clone(),
-            supply: SharedSupply::new(catalog.clone(), stock),
+            pages: Arc::new(PageReads::new(store, &catalog, stock)),
             catalog,
             guard: host.guard.clone(),
             invalidator,

@@ -1,15 +1,17 @@
 //! The product page: a product with its availability and its place among the categories.
 
+mod reads;
+
 use serde::Serialize;
 use stanchion_catalog::{
-    Audience, Catalog, CatalogError, CategoryLink, PriorPrices, Product, ProductDetails, Variant,
-    VariantView,
+    Audience, CategoryLink, PageContent, PriorPrices, Product, ProductDetails, Variant, VariantView,
 };
 use stanchion_stock::{StockRow, Units};
 use stanchion_web::auth::{Caller, Scope};
 use utoipa::ToSchema;
 
-use crate::availability::{Availability, SharedSupply, Supply};
+use crate::availability::{Availability, Supply};
+pub(crate) use reads::PageReads;
 
 /// Decides what a page contains. Only the shopper's page may be cached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,31 +79,17 @@ struct VariantStock {
 }
 
 impl ProductPage {
-    /// Reads the stock, the categories and, during a sale, the prior prices of a product. The caller must check that the reader may see
-    /// the product at all.
-    pub(crate) async fn read(
-        catalog: &Catalog,
-        supply: &SharedSupply,
-        product: &Product,
-        reader: Reader,
-    ) -> Result<Self, CatalogError> {
-        let supply = supply.read(skus(product)).await?;
-        let breadcrumbs = match product.fields.main_category() {
-            Some(main) => catalog.category_path(main).await?,
-            None => Vec::new(),
-        };
-        let prior = catalog
-            .prior_prices(product.variants.iter().collect())
-            .await?;
-        let variants = PageVariant::list(product, &supply, &prior, reader);
+    /// Builds a page. The caller must check that the reader may see the product at all.
+    pub(crate) fn new(content: &PageContent, supply: &Supply, reader: Reader) -> Self {
+        let variants = PageVariant::list(&content.product, supply, &content.prior, reader);
         let enabled = variants.iter().filter(|shown| shown.variant.enabled);
         let best = enabled.map(|shown| shown.availability).max();
-        Ok(Self {
-            details: product.details(reader.audience()),
+        Self {
+            details: content.product.details(reader.audience()),
             availability: best.unwrap_or(Availability::SoldOut),
-            breadcrumbs,
+            breadcrumbs: content.breadcrumbs.clone(),
             variants,
-        })
+        }
     }
 }
 

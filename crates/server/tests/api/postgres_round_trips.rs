@@ -219,7 +219,7 @@ async fn check_main_routes(mut shop: Shop) {
 
     let by_id = |n| get(format!("/v1/products/{}", id(n)));
     let by_slug = |n: usize| get(format!("/v1/products/lamp-{n}"));
-    shop.expect("a page by id", 2, by_id).await;
+    shop.expect("a page by id", 1, by_id).await;
     shop.expect("a cached page by id", 0, |_| by_id(0)).await;
     shop.expect("a page by slug", 2, |n| by_slug(n + 100)).await;
     shop.expect("a cached page by slug", 0, |_| by_slug(100))
@@ -232,6 +232,8 @@ async fn check_main_routes(mut shop: Shop) {
         .await;
     let availability = |n| get(format!("/v1/availability?sku=S-{}&sku=S-9000", n + 8_000));
     shop.expect("availability", 1, availability).await;
+    let details = |n| get(format!("/v1/availability?sku=S-{}&details=true", n + 500));
+    shop.expect("availability with details", 1, details).await;
 
     let create = |n| post("/v1/products", product(&format!("NEW-{n}"), "active"));
     shop.expect("create a product", 2, create).await;

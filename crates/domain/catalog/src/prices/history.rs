@@ -47,6 +47,7 @@ pub struct PriceChange {
 }
 
 /// The time between two edits of a variant's prices. It begins where the previous one ends.
+#[derive(Clone, Copy)]
 pub(super) struct Period {
     pub(super) regular_price: i64,
     pub(super) sale: Option<Sale>,

@@ -14,6 +14,7 @@ use std::time::Duration;
 use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
+use stanchion_store::postgres::{PgQuery, PgRow};
 use stanchion_store::query::Row;
 use utoipa::ToSchema;
 
@@ -24,6 +25,8 @@ use crate::{Catalog, LAST_TIME, Money, Product, Variant};
 const WINDOW: Duration = Duration::from_hours(30 * 24);
 /// Number of former prices at which a read gives up. A build without optimizations needs seconds to read that many.
 const MAX_PERIODS: u16 = if cfg!(test) { 100 } else { 50_000 };
+/// The same for a flight, in which other products would have to wait for them.
+const MAX_FLIGHT_PERIODS: u16 = MAX_PERIODS / 10;
 
 pub(crate) static PERIODS: Sql = Sql::new("variant_prior_prices", include_str!("prior.sql"));
 
@@ -44,6 +47,9 @@ pub struct PartialPriorPrice {
     #[schema(value_type = String, format = DateTime)]
     pub since: Timestamp,
 }
+
+/// The rows of [`PERIODS`] by variant.
+pub(crate) struct FormerPrices(HashMap<Uuid, Vec<Found>>);
 
 /// A variant with one of its former periods.
 struct Found {
@@ -79,7 +85,7 @@ impl PriorPrices {
         self.partial.get(&variant).cloned()
     }
 
-    fn add(&mut self, variant: &Variant, rows: Vec<Found>) {
+    fn add(&mut self, variant: &Variant, rows: &[Found]) {
         let Some(first) = rows.first() else {
             return;
         };
@@ -88,7 +94,7 @@ impl PriorPrices {
         }
         let public_times = first.public_times();
         let public_since = first.public_since();
-        let mut periods: Vec<Period> = rows.into_iter().filter_map(|row| row.period).collect();
+        let mut periods: Vec<Period> = rows.iter().filter_map(|row| row.period).collect();
         periods.push(Period {
             regular_price: variant.fields.regular_price,
             sale: variant.fields.sale,
@@ -115,13 +121,13 @@ impl Catalog {
     /// Reads the prior prices of those variants that are on sale, and needs no query if there are none. A variant is missing from the
     /// result if it is not public, or if it has been edited since the caller read it. All are missing if they have 50,000 former prices.
     pub async fn prior_prices(&self, variants: Vec<&Variant>) -> Result<PriorPrices, StoreError> {
-        let mut prices = PriorPrices::default();
-        if !self.add_prior_prices(&mut prices, variants).await? {
+        let prices = self.try_prior_prices(variants).await?;
+        if prices.is_none() {
             tracing::warn!(
                 "`lowest_prior_price` is left out, because these variants have too many former prices"
             );
         }
-        Ok(prices)
+        Ok(prices.unwrap_or_default())
     }
 
     /// Like [`Catalog::prior_prices`] for all variants of these products, but its limit applies to each product separately.
@@ -129,28 +135,28 @@ impl Catalog {
         &self,
         products: &[Product],
     ) -> Result<PriorPrices, StoreError> {
-        let mut prices = PriorPrices::default();
         let all = products.iter().flat_map(|product| &product.variants);
         let all: Vec<&Variant> = all.collect();
-        if !self.add_prior_prices(&mut prices, all).await? {
-            for product in products {
-                let own = self.prior_prices(product.variants.iter().collect()).await?;
-                prices.complete.extend(own.complete);
-                prices.partial.extend(own.partial);
-            }
+        if let Some(prices) = self.try_prior_prices(all).await? {
+            return Ok(prices);
+        }
+        let mut prices = PriorPrices::default();
+        for product in products {
+            let own = self.prior_prices(product.variants.iter().collect()).await?;
+            prices.complete.extend(own.complete);
+            prices.partial.extend(own.partial);
         }
         Ok(prices)
     }
 
-    /// Returns `false`, and adds nothing, if the variants have too many former prices.
-    async fn add_prior_prices(
+    /// Returns `None` if the variants have too many former prices.
+    async fn try_prior_prices(
         &self,
-        prices: &mut PriorPrices,
         mut variants: Vec<&Variant>,
-    ) -> Result<bool, StoreError> {
+    ) -> Result<Option<PriorPrices>, StoreError> {
         variants.retain(|variant| variant.current_sale().is_some());
         if variants.is_empty() {
-            return Ok(true);
+            return Ok(Some(PriorPrices::default()));
         }
         let ids: Vec<Uuid> = variants.iter().map(|variant| variant.id).collect();
         let query = PERIODS
@@ -160,16 +166,54 @@ impl Catalog {
             .bind(i64::from(MAX_PERIODS));
         let rows = query.read(&self.store, Found::read).await?;
         if rows.len() == usize::from(MAX_PERIODS) {
-            return Ok(false);
+            return Ok(None);
         }
-        let mut found: HashMap<Uuid, Vec<Found>> = HashMap::new();
+        Ok(Some(FormerPrices::new(rows).prior_prices(variants)))
+    }
+}
+
+impl FormerPrices {
+    /// Returns the statement for a flight that also reads the variants. `keys` is a JSON array of the `kind` `products` or `skus`.
+    pub(crate) fn query(kind: &'static str, keys: String) -> PgQuery {
+        (*PERIODS)
+            .query_with(&[kind])
+            .bind(keys)
+            .bind_duration(WINDOW)
+            .bind(i64::from(MAX_FLIGHT_PERIODS))
+            .into_postgres()
+    }
+
+    /// Converts the rows of [`FormerPrices::query`]; `None` if it has reached its limit.
+    pub(crate) fn from_rows(rows: &[PgRow]) -> Result<Option<Self>, StoreError> {
+        if rows.len() == usize::from(MAX_FLIGHT_PERIODS) {
+            return Ok(None);
+        }
+        let rows = rows.iter().map(|row| Found::read(&Row::Postgres(row)));
+        Ok(Some(Self::new(rows.collect::<Result<_, _>>()?)))
+    }
+
+    fn new(rows: Vec<Found>) -> Self {
+        let mut by_variant: HashMap<Uuid, Vec<Found>> = HashMap::new();
         for row in rows {
-            found.entry(row.id).or_default().push(row);
+            by_variant.entry(row.id).or_default().push(row);
         }
+        Self(by_variant)
+    }
+
+    /// Derives the prior prices of those variants that are on sale.
+    pub(crate) fn prior_prices<'a>(
+        &self,
+        variants: impl IntoIterator<Item = &'a Variant>,
+    ) -> PriorPrices {
+        let mut prices = PriorPrices::default();
         for variant in variants {
-            prices.add(variant, found.remove(&variant.id).unwrap_or_default());
+            if variant.current_sale().is_some()
+                && let Some(rows) = self.0.get(&variant.id)
+            {
+                prices.add(variant, rows);
+            }
         }
-        Ok(true)
+        prices
     }
 }
 

@@ -1,5 +1,6 @@
 -- Reads variants without the other variants of their products.
 SELECT {variant}, p.slug AS product_slug, p.name AS product_name, p.status AS product_status,
+    clock_timestamp() AS read_at, --? clock
     CASE WHEN v.image_ids IS NOT NULL THEN (
         SELECT json_agg(i.id)::text --? postgres
         SELECT json_group_array(lower(hex(i.id))) --? !postgres

@@ -118,14 +118,13 @@ impl CatalogCache {
         id: Uuid,
         reader: Reader,
     ) -> impl Future<Output = LoadedProduct> + Send + use<> {
-        let catalog = self.catalog.clone();
-        let supply = self.supply.clone();
+        let pages = Arc::clone(&self.pages);
         async move {
-            let Some(product) = catalog.product(id).await.map_err(to_problem)? else {
+            let Some((content, supply)) = pages.read(id).await.map_err(to_problem)? else {
                 return Ok(None);
             };
-            let page = ProductPage::read(&catalog, &supply, &product, reader).await;
-            let cached = page.and_then(|page| CachedProduct::new(product, &page));
+            let page = ProductPage::new(&content, &supply, reader);
+            let cached = CachedProduct::new(content.product, &page);
             Ok(Some(Arc::new(cached.map_err(to_problem)?)))
         }
     }

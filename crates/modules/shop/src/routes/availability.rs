@@ -6,11 +6,12 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
-    FoundVariant, Image, Money, OptionValues, PartialPriorPrice, Price, PriorPrices, ProductLink,
-    normalize_sku,
+    CatalogError, FoundVariant, Image, Money, OptionValues, PartialPriorPrice, Price,
+    PricedVariants, ProductLink, normalize_sku,
 };
 use stanchion_kernel::Uuid;
-use stanchion_stock::{Line, MAX_QUANTITY};
+use stanchion_stock::{Line, MAX_QUANTITY, StockRow, flight};
+use stanchion_store::Backend;
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
@@ -129,27 +130,30 @@ pub(crate) async fn get_availability(
 ) -> Result<Response, Problem> {
     query.check()?;
     let skus: Vec<String> = query.sku.into_iter().map(normalize_sku).collect();
-    let skus: Vec<&str> = skus.iter().map(String::as_str).collect();
     let catalog = shop.products.catalog();
-    let found = catalog.variants_by_sku(&skus, query.details).await;
-    let found = found.map_err(to_problem)?.into_iter().enumerate();
-    let (mut variants, quantities): (Vec<FoundVariant>, Vec<Option<i64>>) = found
+    let (priced, mut rows) = read(&shop, &skus, query.details)
+        .await
+        .map_err(to_problem)?;
+    let (variants, quantities): (Vec<FoundVariant>, Vec<Option<i64>>) = priced
+        .variants
+        .into_iter()
+        .enumerate()
         .filter_map(|(at, found)| Some((found?, query.quantity.get(at).copied())))
         .filter(|(found, _)| can_read(&caller, found.status()) && !found.is_unreadable)
         .unzip();
-    let update = catalog.update_prices(variants.iter_mut().map(|found| &mut found.variant));
-    update.await.map_err(to_problem)?;
-    let prior = if query.details {
-        let all = variants.iter().map(|found| &found.variant).collect();
-        catalog.prior_prices(all).await?
-    } else {
-        PriorPrices::default()
+    let prior = match priced.prior {
+        None if query.details => {
+            let all = variants.iter().map(|found| &found.variant).collect();
+            catalog.prior_prices(all).await?
+        }
+        prior => prior.unwrap_or_default(),
     };
     let skus = variants
         .iter()
         .map(|found| found.variant.fields.sku.clone());
     let skus: Vec<String> = skus.collect();
-    let supply = Supply::read(catalog, shop.products.stock(), skus.clone()).await;
+    rows.retain(|row| skus.contains(&row.sku));
+    let supply = Supply::with_components(catalog, shop.products.stock(), rows).await;
     let supply = supply.map_err(to_problem)?;
     if !caller.scopes.allows(Scope::StockRead) {
         check_public(&supply, &skus, &quantities)?;
@@ -179,6 +183,44 @@ pub(crate) async fn get_availability(
         items: items.collect(),
     };
     Ok(([(CACHE_CONTROL, "private, no-cache")], Json(list)).into_response())
+}
+
+/// Reads the variants and stock rows of SKUs, whether or not the caller may see them. On PostgreSQL, that is one round trip.
+async fn read(
+    shop: &Shop,
+    skus: &[String],
+    details: bool,
+) -> Result<(PricedVariants, Vec<StockRow>), CatalogError> {
+    let catalog = shop.products.catalog();
+    // PostgreSQL rejects the character NUL, so no SKU contains it.
+    let storable: Vec<String> = skus
+        .iter()
+        .filter(|sku| !sku.contains('\0'))
+        .cloned()
+        .collect();
+    let skus: Vec<&str> = skus.iter().map(String::as_str).collect();
+    if let Backend::Postgres(postgres) = shop.host.store.backend() {
+        let rows = flight::levels(&storable);
+        return Ok(catalog
+            .priced_variants_with(postgres, &skus, details, rows)
+            .await?);
+    }
+    let mut variants = catalog.variants_by_sku(&skus, details).await?;
+    let update = catalog.update_prices(
+        variants
+            .iter_mut()
+            .flatten()
+            .map(|found| &mut found.variant),
+    );
+    update.await?;
+    let rows = shop.products.stock().rows(storable).await?;
+    Ok((
+        PricedVariants {
+            variants,
+            prior: None,
+        },
+        rows,
+    ))
 }
 
 /// Rejects the quantities that reveal too much. One bundle of any size is allowed, because its `availability` reveals that already.

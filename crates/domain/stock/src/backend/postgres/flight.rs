@@ -20,6 +20,25 @@ pub fn levels(skus: &[String]) -> PgQuery<StockRow> {
         .named("stock_levels")
 }
 
+/// Like [`levels`], for the SKUs that a subquery finds. Keep it in a `static`.
+#[derive(Debug)]
+pub struct LevelsOf(String);
+
+impl LevelsOf {
+    /// Creates the statement from a query for SKUs.
+    #[must_use]
+    pub fn new(skus: &'static str) -> Self {
+        Self(read::ROWS_OF.replace("{skus}", skus))
+    }
+
+    /// Starts a query. Its parameters are those of the subquery.
+    pub fn query(&'static self) -> PgQuery<StockRow> {
+        query(self.0.as_str())
+            .map(|row| read::stock_row(&row))
+            .named("stock_levels")
+    }
+}
+
 /// The reads that precede a change: [`Stock::outcomes`](crate::Stock::outcomes), and the reservations to change. They take no locks.
 #[derive(Debug)]
 pub struct Lookup<'a> {

@@ -58,6 +58,8 @@ macro_rules! select_by_id {
 pub(super) const LOCK_ROWS: &str = include_str!("lock_rows.sql");
 pub(super) const ROWS: &str =
     select_rows!("WHERE sku = ANY ((SELECT $1::text[])::text[]) ORDER BY sku");
+/// A subquery for the SKUs replaces `{skus}`.
+pub(super) const ROWS_OF: &str = select_rows!("WHERE sku = ANY (ARRAY({skus})) ORDER BY sku");
 pub(super) const ROW: &str = select_rows!("WHERE sku = $1");
 pub(super) const ROWS_AFTER: &str = select_rows!("WHERE sku > $1 ORDER BY sku LIMIT $2");
 pub(super) const RESERVATIONS: &str = select_by_id!("");

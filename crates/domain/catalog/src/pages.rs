@@ -1,0 +1,189 @@
+//! The catalog's part of product pages.
+//!
+//! A page needs the stock of the product's SKUs, the path of its main category and the prior prices of its variants. Waiting for the
+//! product to learn those keys would cost a round trip. So each statement looks them up from the product's id, and all share one flight.
+
+use stanchion_kernel::Uuid;
+use stanchion_store::postgres::{Executor as _, Flight, PgQuery, query};
+use stanchion_store::query::Row;
+use stanchion_store::{Postgres, StoreError};
+
+use crate::prices::prior::FormerPrices;
+use crate::sql::json;
+use crate::{
+    Catalog, CatalogError, CategoryLink, PriorPrices, Product, categories, read_batcher, reads,
+};
+
+/// Query for the SKUs of the products whose ids are in the array `$1`, as a subquery on PostgreSQL.
+pub const SKUS_OF_PRODUCTS: &str = "SELECT sku FROM stanchion_catalog.variants WHERE product_id = ANY ((SELECT $1::uuid[])::uuid[])";
+
+/// Everything that the catalog contributes to a product's page.
+#[derive(Debug)]
+pub struct PageContent {
+    /// The product.
+    pub product: Product,
+    /// Its main category with the ancestors, from the top level down.
+    pub breadcrumbs: Vec<CategoryLink>,
+    /// The prior prices of its variants.
+    pub prior: PriorPrices,
+}
+
+/// A product and the parts of its page that have been read with it. Pass it to [`Catalog::complete_page`].
+#[derive(Debug)]
+pub struct PartialPage {
+    product: Product,
+    breadcrumbs: Option<Vec<CategoryLink>>,
+    prior: Option<PriorPrices>,
+}
+
+impl From<Product> for PartialPage {
+    fn from(product: Product) -> Self {
+        Self {
+            product,
+            breadcrumbs: None,
+            prior: None,
+        }
+    }
+}
+
+impl Catalog {
+    /// Reads a page for each id, and the rows of the caller's statement `also`, in one round trip. A missing product has `None`.
+    pub async fn pages_with<T>(
+        &self,
+        postgres: &Postgres,
+        ids: &[Uuid],
+        also: PgQuery<T>,
+    ) -> Result<(Vec<Option<PartialPage>>, Vec<T>), StoreError> {
+        read_batcher::record_size(ids);
+        let mut different = ids.to_vec();
+        different.sort_unstable();
+        different.dedup();
+        let wanted = json(&different);
+        let mut flight = Flight::new();
+        let products = flight.add(
+            query(reads::PRODUCTS_POSTGRES.postgres())
+                .bind(&different)
+                .named("product_get"),
+        );
+        let also = flight.add(also);
+        let links = categories::PATH
+            .query_with(&self.store, &["products"])
+            .bind(wanted.clone());
+        let links = flight.add(
+            links
+                .into_postgres()
+                .map(|row| categories::read_link(&Row::Postgres(&row))),
+        );
+        let former = flight.add(FormerPrices::query("products", wanted));
+        let mut responses = postgres.acquire().await?.send(flight).await?;
+
+        let products = reads::from_rows(responses.all(products)?, different.len(), usize::MAX)?;
+        let products = read_batcher::distribute(products, ids.iter().copied().map(Some).collect());
+        let paths = categories::group_links(responses.all(links)?);
+        let former = FormerPrices::from_rows(&responses.all(former)?)?;
+        let page = |product: Product| PartialPage {
+            breadcrumbs: product
+                .fields
+                .main_category()
+                .and_then(|main| paths.get(main).cloned()),
+            prior: former
+                .as_ref()
+                .map(|former| former.prior_prices(&product.variants)),
+            product: self.published(product),
+        };
+        let pages = products.into_iter().map(|product| product.map(page));
+        Ok((pages.collect(), responses.all(also)?))
+    }
+
+    /// Reads the missing parts of a page. After [`Catalog::pages_with`], this needs a query only if the main category has changed during
+    /// the flight, or if its products have thousands of former prices.
+    ///
+    /// # Errors
+    /// [`CatalogError::Unreadable`].
+    pub async fn complete_page(&self, page: PartialPage) -> Result<PageContent, CatalogError> {
+        let product = page.product;
+        self.check_readable(&product)?;
+        let breadcrumbs = match (page.breadcrumbs, product.fields.main_category()) {
+            (Some(breadcrumbs), _) => breadcrumbs,
+            (None, Some(main)) => self.category_path(main).await?,
+            (None, None) => Vec::new(),
+        };
+        let prior = match page.prior {
+            Some(prior) => prior,
+            None => self.prior_prices(product.variants.iter().collect()).await?,
+        };
+        Ok(PageContent {
+            product,
+            breadcrumbs,
+            prior,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use stanchion_store::Backend;
+    use stanchion_store::postgres::query_scalar;
+
+    use super::*;
+    use crate::{ProductInput, plans};
+
+    /// Gives the lamp more former prices than a flight reads in these tests.
+    const HISTORY: &str = "
+        UPDATE stanchion_catalog.variants SET created_at = now() - interval '90 days';
+        INSERT INTO stanchion_catalog.former_prices (variant_id, replaced_at, regular_price)
+        SELECT id, now() - n * interval '1 day', 100 - n FROM stanchion_catalog.variants, generate_series(1, 20) AS n
+        WHERE sku = 'lamp' OR n = 1";
+
+    async fn create(catalog: &Catalog, name: &str) -> Uuid {
+        let input = ProductInput::from_json(json!({
+            "sku": name, "name": name, "categories": [name], "status": "active",
+            "regular_price": 100, "sale": {"price": 50}, "currency": "EUR",
+        }));
+        let write = catalog.prepare(None, input.unwrap()).unwrap().unwrap();
+        let id = write.id;
+        catalog.write(None, vec![write].into()).await.unwrap();
+        id
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "needs PostgreSQL"]
+    async fn pages_get_their_own_parts_even_if_a_flight_has_too_many_former_prices() {
+        let database = stanchion_testkit::Postgres::shared()
+            .await
+            .empty_database()
+            .await;
+        let catalog = plans::open(database.url()).await;
+        let Backend::Postgres(postgres) = catalog.store.backend() else {
+            panic!("PostgreSQL")
+        };
+        let desk = create(&catalog, "desk").await;
+        let lamp = create(&catalog, "lamp").await;
+        database.psql(HISTORY).await;
+        for (ids, fits) in [
+            (vec![desk, Uuid::nil(), desk], true),
+            (vec![lamp, desk], false),
+        ] {
+            let skus = query_scalar::<String>(SKUS_OF_PRODUCTS).bind(&ids);
+            let (pages, skus) = catalog.pages_with(postgres, &ids, skus).await.unwrap();
+            assert_eq!(pages.len(), ids.len());
+            for (id, page) in ids.into_iter().zip(pages) {
+                assert_eq!(page.is_none(), id.is_nil());
+                let Some(page) = page else { continue };
+                assert!(page.breadcrumbs.is_some());
+                assert_eq!(page.prior.is_some(), fits);
+                let page = catalog.complete_page(page).await.unwrap();
+                let (name, lowest) = if id == lamp {
+                    ("lamp", 80)
+                } else {
+                    ("desk", 99)
+                };
+                let variant = &page.product.variants[0];
+                assert!(skus.contains(&variant.fields.sku));
+                assert_eq!(page.breadcrumbs[0].key, name);
+                assert_eq!(page.prior.complete(variant.id).unwrap().amount, lowest);
+            }
+        }
+    }
+}
