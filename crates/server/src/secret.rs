@@ -73,7 +73,7 @@ pub(crate) async fn write(store: &Store, replace: bool) -> Result<(), StoreError
 }
 
 fn read_file(connection: &Connection) -> Result<Option<Row>, StoreError> {
-    let row = connection.query_row(&for_sqlite(READ), [], |row| row.try_into());
+    let row = connection.query_row(for_sqlite(READ), [], |row| row.try_into());
     Ok(row.optional()?)
 }
 

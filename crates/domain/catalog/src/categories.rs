@@ -7,41 +7,43 @@ use serde::{Deserialize as _, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Kind, append, append_sqlite};
 use stanchion_store::query::Row;
-use stanchion_store::{Store, StoreError, Tx};
+use stanchion_store::{Statement, Store, StoreError, Tx};
 
 use crate::history::CategoryStep;
 use crate::model::{Category, CategoryEdit, CategoryLink, FieldError, SavedCategory, reject};
 use crate::reads::visibility;
 use crate::row::read_category;
-use crate::sql::{Sql, json, texts};
+use crate::sql::{json, statement, texts};
 use crate::tree::{Tree, category_change, category_keys};
 use crate::{Catalog, CatalogError, MAX_FEATURED, Write};
 
-static ALL: Sql = Sql::new(
+static ALL: Statement = statement(
     "category_list",
     r#"SELECT key, name, slug, parent, position, description, seo_title, seo_description, in_menu, featured, old_slugs, created_at
     FROM stanchion_catalog.categories ORDER BY key
     COLLATE "C" --? postgres"#,
 );
-static KNOWN: Sql = Sql::new(
+static KNOWN: Statement = statement(
     "category_known",
     "SELECT key FROM stanchion_catalog.categories WHERE key {in texts $1}",
 );
-static DELETE: Sql = Sql::new(
+static DELETE: Statement = statement(
     "category_delete",
     "DELETE FROM stanchion_catalog.categories WHERE key = $1 RETURNING key",
 );
-pub(crate) static PATH: Sql = Sql::new("category_path", include_str!("categories/path.sql"));
-static LOCK: Sql = Sql::new("category_lock", include_str!("categories/lock.sql"));
-static SAVE: Sql = Sql::new("category_put", include_str!("categories/save.sql"));
-pub(crate) static ACTIVE: Sql = Sql::new("category_active", include_str!("categories/active.sql"));
-pub(crate) static IN_USE: Sql = Sql::new("category_in_use", include_str!("categories/in_use.sql"));
+pub(crate) static PATH: Statement = statement("category_path", include_str!("categories/path.sql"));
+static LOCK: Statement = statement("category_lock", include_str!("categories/lock.sql"));
+static SAVE: Statement = statement("category_put", include_str!("categories/save.sql"));
+pub(crate) static ACTIVE: Statement =
+    statement("category_active", include_str!("categories/active.sql"));
+pub(crate) static IN_USE: Statement =
+    statement("category_in_use", include_str!("categories/in_use.sql"));
 
 impl Catalog {
     /// Lists all categories by key, at most [`MAX_CATEGORIES`](crate::MAX_CATEGORIES). Their `featured` is as stored, so it can contain
     /// products that are deleted or not public; see [`Catalog::resolve_featured`].
     pub async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
-        let query = ALL.query(&self.store);
+        let query = ALL.query();
         Ok(query.read(&self.store, read_category).await?)
     }
 
@@ -95,7 +97,7 @@ impl Catalog {
 
     /// Lists the keys of the categories of public products, in any order and without their ancestors.
     pub async fn active_categories(&self) -> Result<Vec<String>, CatalogError> {
-        let query = ACTIVE.query(&self.store);
+        let query = ACTIVE.query();
         Ok(query.read(&self.store, |row| row.lossy_text("key")).await?)
     }
 
@@ -111,7 +113,7 @@ impl Catalog {
     ) -> Result<SavedCategory, CatalogError> {
         self.check_featured(&edit).await?;
         let mut tx = self.store.begin().await?;
-        let tree = lock_tree(&self.store, &mut tx).await?;
+        let tree = lock_tree(&mut tx).await?;
         let mut saved = self.put_in_tree(&mut tx, tree, key, &edit).await?;
         tx.commit().await?;
         let category = std::slice::from_mut(&mut saved.category);
@@ -125,7 +127,7 @@ impl Catalog {
     /// [`CatalogError::NotFound`] or [`CatalogError::CategoryInUse`].
     pub async fn delete_category(&self, key: &str) -> Result<(), CatalogError> {
         let mut tx = self.store.begin().await?;
-        let tree = lock_tree(&self.store, &mut tx).await?;
+        let tree = lock_tree(&mut tx).await?;
         self.delete_from_tree(&mut tx, tree, key).await?;
         Ok(tx.commit().await?)
     }
@@ -140,7 +142,7 @@ impl Catalog {
         tx: &mut Tx,
         step: &CategoryStep,
     ) -> Result<(), CatalogError> {
-        let tree = lock_tree(&self.store, tx).await?;
+        let tree = lock_tree(tx).await?;
         if tree.get(&step.key) != step.current.as_ref() {
             return Err(StoreError::Conflict("the category has changed".into()).into());
         }
@@ -161,7 +163,7 @@ impl Catalog {
         let saved = tree.put(key, edit)?;
         self.record_category(tx, before.as_ref(), Some(&saved.category), tree.now)
             .await?;
-        save(&self.store, tx, tree).await?;
+        save(tx, tree).await?;
         Ok(saved)
     }
 
@@ -174,7 +176,7 @@ impl Catalog {
         self.check_unused(tx, key).await?;
         // The deletion waits for writers of products in this category, which can in turn wait for the tree.
         tx.shorten_lock_timeout().await?;
-        let delete = DELETE.query(&self.store).bind(key.to_owned());
+        let delete = DELETE.query().bind(key.to_owned());
         if delete.run_in(tx, |_| Ok(())).await?.is_empty() {
             return Err(CatalogError::NotFound);
         }
@@ -193,12 +195,12 @@ impl Catalog {
         if keys.is_empty() {
             return Ok(());
         }
-        let known = KNOWN.query(&self.store).bind(texts(&keys));
+        let known = KNOWN.query().bind(texts(&keys));
         if known.read(&self.store, |_| Ok(())).await?.len() == keys.len() {
             return Ok(());
         }
         let mut tx = self.store.begin().await?;
-        add(&self.store, &mut tx, &keys).await?;
+        add(&mut tx, &keys).await?;
         Ok(tx.commit().await?)
     }
 
@@ -223,7 +225,7 @@ impl Catalog {
     }
 
     async fn check_unused(&self, tx: &mut Tx, key: &str) -> Result<(), CatalogError> {
-        let query = IN_USE.query(&self.store).bind(key.to_owned());
+        let query = IN_USE.query().bind(key.to_owned());
         let is_used = query.run_in(tx, |row| row.get::<bool>("is_used")).await?;
         if is_used.contains(&true) {
             return Err(CatalogError::CategoryInUse);
@@ -233,12 +235,12 @@ impl Catalog {
 }
 
 /// Creates those of these categories that are missing.
-pub(crate) async fn add(store: &Store, tx: &mut Tx, keys: &[&str]) -> Result<(), CatalogError> {
-    let mut tree = lock_tree(store, tx).await?;
+pub(crate) async fn add(tx: &mut Tx, keys: &[&str]) -> Result<(), CatalogError> {
+    let mut tree = lock_tree(tx).await?;
     for key in keys {
         tree.add(key)?;
     }
-    Ok(save(store, tx, tree).await?)
+    Ok(save(tx, tree).await?)
 }
 
 /// Like [`add`], on SQLite's writer thread. It reads the tree only if a category is missing.
@@ -259,22 +261,22 @@ pub(crate) fn add_on_sqlite(
 }
 
 /// Keeps others from changing the tree until the transaction ends, and returns the time.
-async fn lock(store: &Store, tx: &mut Tx) -> Result<Timestamp, StoreError> {
-    let lock = LOCK.query(store).run_in(tx, |row| row.time("locked_at"));
+async fn lock(tx: &mut Tx) -> Result<Timestamp, StoreError> {
+    let lock = LOCK.query().run_in(tx, |row| row.time("locked_at"));
     Ok(lock.await?.pop().unwrap_or_default())
 }
 
-async fn lock_tree(store: &Store, tx: &mut Tx) -> Result<Tree, StoreError> {
-    let now = lock(store, tx).await?;
-    let all = ALL.query(store).run_in(tx, read_category).await?;
+async fn lock_tree(tx: &mut Tx) -> Result<Tree, StoreError> {
+    let now = lock(tx).await?;
+    let all = ALL.query().run_in(tx, read_category).await?;
     Ok(Tree::new(all, now))
 }
 
-async fn save(store: &Store, tx: &mut Tx, tree: Tree) -> Result<(), StoreError> {
+async fn save(tx: &mut Tx, tree: Tree) -> Result<(), StoreError> {
     if tree.changed.is_empty() {
         return Ok(());
     }
-    let save = SAVE.query(store).bind(changed_rows(&tree));
+    let save = SAVE.query().bind(changed_rows(&tree));
     let save = save.bind(tree.now.as_micros());
     save.run_in(tx, |_| Ok(())).await?;
     append(tx, tree.changes).await
@@ -304,7 +306,7 @@ pub(crate) async fn paths(
     let mut unique = wanted.clone();
     unique.sort_unstable();
     unique.dedup();
-    let query = PATH.query(&store).bind(texts(&unique));
+    let query = PATH.query().bind(texts(&unique));
     let paths = group_links(query.read(&store, read_link).await?);
     let path = |key_or_slug| paths.get(key_or_slug).cloned().unwrap_or_default();
     Ok(wanted.iter().map(path).collect())

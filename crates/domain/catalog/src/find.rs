@@ -8,7 +8,7 @@ use stanchion_store::{Backend, Postgres, SharedReads, Store, StoreError};
 
 use crate::read_batcher::{distribute, share};
 use crate::reads::{PRODUCTS_POSTGRES, from_rows};
-use crate::sql::{Dialect, json, texts};
+use crate::sql::{json, texts};
 use crate::{Catalog, CatalogError, Product};
 
 /// A way to name a product.
@@ -110,7 +110,7 @@ async fn read(
     keys: String,
     count: usize,
 ) -> Result<Vec<Option<Product>>, StoreError> {
-    let rows = query(PRODUCTS_POSTGRES.text(Dialect::Postgres, &[feature]))
+    let rows = query(PRODUCTS_POSTGRES.postgres(&[feature]).sql)
         .bind(keys)
         .fetch_all(postgres.pool());
     from_rows(

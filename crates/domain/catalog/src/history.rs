@@ -24,8 +24,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use stanchion_kernel::{Author, Uuid};
-use stanchion_store::StoreError;
 use stanchion_store::query::Row;
+use stanchion_store::{Statement, StoreError};
 use utoipa::ToSchema;
 
 pub use self::batch::Batch;
@@ -34,7 +34,7 @@ pub use self::operation::{ActionInput, BulkOperation, OperationType};
 pub use self::planned::{CategoryStep, Planned, SkipReason, SkippedChange, Step};
 pub use self::reads::{ActionFilter, ActionProgress, ActionView, HistoryEntry};
 pub use self::runs::{Run, Selection, Task};
-use crate::sql::Sql;
+use crate::sql::statement;
 use crate::{Catalog, CatalogError};
 
 /// Time for which an action is listed, and can be undone.
@@ -42,7 +42,7 @@ const RETENTION: Duration = Duration::from_hours(90 * 24);
 /// Its changes stay a day longer, so that an undo never finds only some of them.
 const CHANGE_RETENTION: Duration = RETENTION.saturating_add(Duration::from_hours(24));
 
-pub(crate) static PRUNE: Sql = Sql::new("history_prune", include_str!("history/prune.sql"));
+pub(crate) static PRUNE: Statement = statement("history_prune", include_str!("history/prune.sql"));
 
 /// One thing that an author does, with any number of changes.
 #[derive(Clone, Debug)]
@@ -107,7 +107,7 @@ impl Catalog {
             let millis = u128::try_from(now.saturating_sub(retention).as_millis());
             let first_kept = Uuid::from_u128(millis.unwrap_or_default() << 80);
             let prune = PRUNE
-                .query_with(&self.store, &[table])
+                .query_with(&[table])
                 .bind(first_kept)
                 .bind(i64::from(limit));
             rows += self.clean_up(prune).await?;

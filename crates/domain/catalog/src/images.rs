@@ -12,13 +12,13 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use stanchion_kernel::Uuid;
 use stanchion_store::query::{Query, Row};
-use stanchion_store::{Store, StoreError, Tx, feed};
+use stanchion_store::{Statement, StoreError, Tx, feed};
 
 pub use self::locked::LockedImages;
 use crate::history::ChangeKind;
 use crate::history::diff::Diff;
 use crate::model::{ImageState, Original, Product, StoredImage};
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError};
 
 /// Builds a statement that reads the columns of a [`StoredImage`].
@@ -58,7 +58,7 @@ const SETTLE: &str = "UPDATE stanchion_catalog.images SET state = $2,
     WHERE id = $1";
 const REMOVE: &str = "DELETE FROM stanchion_catalog.images WHERE id = $1";
 const FORGET: &str = "DELETE FROM stanchion_catalog.images WHERE id = $1 AND state = 'orphaned'";
-static LINK: Sql = Sql::new("image_link", "UPDATE stanchion_catalog.variants SET
+static LINK: Statement = statement("image_link", "UPDATE stanchion_catalog.variants SET
         (version, updated_at) = (SELECT version, updated_at FROM stanchion_catalog.products WHERE id = $1),
         image_ids = $3::text::json --? postgres
         image_ids = $3 --? !postgres
@@ -180,7 +180,7 @@ impl Catalog {
         let diff = Diff::of_images(product, &locked.images, &links);
         self.record_product(tx, product, revision.version, ChangeKind::Updated, diff)
             .await?;
-        link(&self.store, tx, product.id, links).await?;
+        link(tx, product.id, links).await?;
         let changes = locked.feed_entries(revision.version);
         if !changes.is_empty() {
             feed::append(tx, changes).await?;
@@ -223,14 +223,13 @@ async fn update(
 
 /// Writes the `image_ids` of variants, with one statement for all that get the same ones.
 async fn link(
-    store: &Store,
     tx: &mut Tx,
     product: Uuid,
     links: BTreeMap<Vec<Uuid>, Vec<Uuid>>,
 ) -> Result<(), CatalogError> {
     for (images, variants) in links {
         let query = LINK
-            .query(store)
+            .query()
             .bind(product)
             .bind(json(&variants))
             .bind((!images.is_empty()).then(|| json(&images)));
@@ -304,7 +303,6 @@ mod tests {
 
     use super::*;
     use crate::plans;
-    use crate::sql::Dialect;
 
     const FILL: &str = "
     INSERT INTO stanchion_catalog.images (id, product_id, position, state, content_hash, media_type, bytes, width, height, renditions)
@@ -322,7 +320,7 @@ mod tests {
         let lists = "INSERT INTO stanchion_catalog.image_lists SELECT id, '[]' FROM stanchion_catalog.products";
         database.psql(lists).await;
         database.psql("VACUUM ANALYZE").await;
-        let text = |sql: &Sql| sql.text(Dialect::Postgres, &[]);
+        let text = |sql: &Statement| sql.postgres(&[]).sql;
         for (sql, index) in [
             (OF_PRODUCT, "images_product_id_"),
             (OF_SOURCE, "images_by_source"),
@@ -340,9 +338,7 @@ mod tests {
         ] {
             let sql = for_postgres(sql);
             let whole = ["images", "images_pkey", "products", "variants"];
-            database
-                .assert_indexed(&[(sql.as_str(), index)], &whole)
-                .await;
+            database.assert_indexed(&[(sql, index)], &whole).await;
         }
     }
 }

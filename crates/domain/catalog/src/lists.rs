@@ -2,19 +2,20 @@
 
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
-use stanchion_store::StoreError;
 use stanchion_store::query::Row;
+use stanchion_store::{Statement, StoreError};
 
 use crate::query::{check_count, check_limit, fingerprint, normalized};
 use crate::row::read_id;
-use crate::sql::{Sql, json, texts};
+use crate::sql::{json, statement, texts};
 use crate::{Catalog, CatalogError, ListQuery, Page, Product, Sort, Status, normalize_sku};
 
-pub(crate) static ALL: Sql = Sql::new("product_list", include_str!("lists/all.sql"));
-pub(crate) static FILTERED: Sql = Sql::new("product_list", include_str!("lists/filtered.sql"));
-pub(crate) static KEYS: Sql = Sql::new("product_keys", include_str!("lists/keys.sql"));
+pub(crate) static ALL: Statement = statement("product_list", include_str!("lists/all.sql"));
+pub(crate) static FILTERED: Statement =
+    statement("product_list", include_str!("lists/filtered.sql"));
+pub(crate) static KEYS: Statement = statement("product_keys", include_str!("lists/keys.sql"));
 /// `status` and `num_nulls` match no index, so the primary key gives the order.
-pub(crate) static SCAN: Sql = Sql::new(
+pub(crate) static SCAN: Statement = statement(
     "product_scan",
     "SELECT id FROM stanchion_catalog.products WHERE id > $1 AND status {in texts $2}
     AND num_nulls(deleted_at) = 1 --? postgres
@@ -86,7 +87,7 @@ impl Catalog {
     pub async fn remove_matched(&self, query: &mut ListQuery) -> Result<(), CatalogError> {
         if query.is_keyed() {
             let find = KEYS
-                .query(&self.store)
+                .query()
                 .bind(json(&query.ids))
                 .bind(texts(&query.slugs))
                 .bind(texts(&normalized(&query.skus)))
@@ -156,7 +157,7 @@ impl Catalog {
             json(statuses)
         };
         let query = SCAN
-            .query(&self.store)
+            .query()
             .bind(after.unwrap_or_default())
             .bind(statuses)
             .bind(i64::from(SCAN_PRODUCTS));
@@ -179,7 +180,7 @@ impl Catalog {
         let (statement, features) = query.statement(after.is_some());
         let after = after.unwrap_or_default();
         let list = statement
-            .query_with(&self.store, &features)
+            .query_with(&features)
             .bind(json(&query.listings()))
             .bind(i64::from(limit))
             .bind(after.id)
@@ -276,7 +277,7 @@ impl ListQuery {
     }
 
     /// Returns the statement that finds the positions, with the conditions of its optional lines.
-    pub(crate) fn statement(&self, has_cursor: bool) -> (&'static Sql, Vec<&'static str>) {
+    pub(crate) fn statement(&self, has_cursor: bool) -> (&'static Statement, Vec<&'static str>) {
         let sort = self.sort.unwrap_or_default();
         let is_keyed = self.is_keyed();
         let conditions = [

@@ -4,12 +4,12 @@ use std::collections::HashMap;
 
 use stanchion_kernel::Uuid;
 use stanchion_store::query::Row;
-use stanchion_store::{Store, StoreError, Tx};
+use stanchion_store::{Statement, Store, StoreError, Tx};
 
-use crate::sql::{Sql, texts};
+use crate::sql::{statement, texts};
 use crate::{Catalog, CatalogError};
 
-pub(crate) static FIND: Sql = Sql::new("product_owners", include_str!("owners/find.sql"));
+pub(crate) static FIND: Statement = statement("product_owners", include_str!("owners/find.sql"));
 
 /// A row of [`FIND`].
 pub(crate) struct Owner {
@@ -75,10 +75,7 @@ impl Catalog {
         tx: &mut Tx,
         skus: &[String],
     ) -> Result<HashMap<String, Uuid>, CatalogError> {
-        let find = FIND
-            .query(&self.store)
-            .bind("[]".to_owned())
-            .bind(texts(skus));
+        let find = FIND.query().bind("[]".to_owned()).bind(texts(skus));
         let mut owners = Owners::default();
         owners.add(find.run_in(tx, Owner::read).await?);
         Ok(owners.skus)
@@ -108,7 +105,7 @@ pub(crate) async fn find(
 ) -> Result<Owners, StoreError> {
     let mut owners = Owners::default();
     if !slugs.is_empty() || !skus.is_empty() {
-        let find = FIND.query(store).bind(texts(slugs)).bind(texts(skus));
+        let find = FIND.query().bind(texts(slugs)).bind(texts(skus));
         owners.add(find.read(store, Owner::read).await?);
     }
     Ok(owners)

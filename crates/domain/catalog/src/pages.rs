@@ -61,13 +61,13 @@ impl Catalog {
         let wanted = json(&different);
         let mut flight = Flight::new();
         let products = flight.add(
-            query(reads::PRODUCTS_POSTGRES.postgres())
+            query(reads::PRODUCTS_POSTGRES.postgres(&[]).sql)
                 .bind(&different)
                 .named("product_get"),
         );
         let also = flight.add(also);
         let links = categories::PATH
-            .query_with(&self.store, &["products"])
+            .query_with(&["products"])
             .bind(wanted.clone());
         let links = flight.add(
             links

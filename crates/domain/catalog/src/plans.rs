@@ -4,11 +4,10 @@ use std::collections::HashMap;
 
 use serde_json::json;
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
-use stanchion_store::Store;
-use stanchion_store::query::for_sqlite;
+use stanchion_store::{Statement, Store};
 use stanchion_testkit::{Database, Plan, Postgres, SqliteFile};
 
-use crate::sql::{Dialect, Sql};
+use crate::sql::statement;
 use crate::{
     Catalog, ListQuery, MIGRATIONS, ProductInput, Sort, View, Write, categories, history, lists,
     owners, popularity, prices, reads, retention, revisions, variants, writer,
@@ -16,10 +15,10 @@ use crate::{
 
 const PRODUCTS: usize = 20_000;
 
-static SKUS_OF_PRODUCTS: Sql = Sql::new("stock_levels", crate::SKUS_OF_PRODUCTS);
+static SKUS_OF_PRODUCTS: Statement = statement("stock_levels", crate::SKUS_OF_PRODUCTS);
 
 /// A statement, its features, and a part of the name of an index that it must use.
-type Case = (&'static Sql, Vec<&'static str>, &'static str);
+type Case = (&'static Statement, Vec<&'static str>, &'static str);
 
 pub(crate) async fn open(url: &str) -> Catalog {
     let store = Store::connect(url).await.unwrap();
@@ -182,7 +181,7 @@ fn every_statement_uses_an_index_on_sqlite() {
         file.execute(migration.sql);
     }
     let plan = |(sql, features, index): Case| {
-        let plan = file.plan(&for_sqlite(sql.text(Dialect::Sqlite, &features)));
+        let plan = file.plan(sql.sqlite(&features).sql);
         assert!(plan.contains(index), "{features:?}\n{plan}");
         assert!(!plan.contains("SCAN stanchion"), "{features:?}\n{plan}");
         plan
@@ -207,7 +206,7 @@ fn every_statement_uses_an_index_on_sqlite() {
     }
     let untracked = format!("SELECT 1 FROM ({}) WHERE sku = ?1", crate::UNTRACKED_SQLITE);
     assert!(file.plan(&untracked).contains("(sku=?)"));
-    let currency = file.plan(prices::USED_CURRENCY.sqlite());
+    let currency = file.plan(prices::USED_CURRENCY.sqlite(&[]).sql);
     assert!(!currency.contains("B-TREE"), "{currency}");
 }
 
@@ -247,7 +246,7 @@ async fn check_on_postgres(database: &Database, mut cases: Vec<Case>) {
         (&writer::postgres::REMOVE_VARIANTS, vec![], "variants_pkey"),
     ]);
     for (sql, features, index) in cases {
-        let text = sql.text(Dialect::Postgres, &features);
+        let text = sql.postgres(&features).sql;
         let plan = database.plan(&renumbered(text), Plan::Generic).await;
         assert!(plan.contains(index), "{text}\n{plan}");
         let steps: Vec<&str> = plan.lines().collect();
@@ -297,7 +296,7 @@ async fn every_statement_uses_an_index_on_postgres() {
     cases.push((&popularity::POPULARITY, vec![], "products_by_popularity"));
     check_on_postgres(&database, cases).await;
     for (sql, features, _) in ordered_lists() {
-        let text = sql.text(Dialect::Postgres, &features);
+        let text = sql.postgres(&features).sql;
         let plan = database.plan(&renumbered(text), Plan::Generic).await;
         assert!(!plan.contains("Sort"), "{plan}");
     }

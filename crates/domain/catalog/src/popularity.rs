@@ -6,17 +6,19 @@ use std::collections::HashMap;
 
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::query::Row;
-use stanchion_store::{Batcher, Store, StoreError};
+use stanchion_store::{Batcher, Statement, Store, StoreError};
 
 use crate::reads::visibility;
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError};
 
-static COUNT: Sql = Sql::new("view_count", include_str!("popularity/count.sql"));
-pub(crate) static RECENT: Sql = Sql::new("view_recent", include_str!("popularity/recent.sql"));
-pub(crate) static SET: Sql = Sql::new("view_set_popularity", include_str!("popularity/set.sql"));
-pub(crate) static PRUNE: Sql = Sql::new("view_delete", include_str!("popularity/prune.sql"));
-pub(crate) static POPULARITY: Sql = Sql::new(
+static COUNT: Statement = statement("view_count", include_str!("popularity/count.sql"));
+pub(crate) static RECENT: Statement =
+    statement("view_recent", include_str!("popularity/recent.sql"));
+pub(crate) static SET: Statement =
+    statement("view_set_popularity", include_str!("popularity/set.sql"));
+pub(crate) static PRUNE: Statement = statement("view_delete", include_str!("popularity/prune.sql"));
+pub(crate) static POPULARITY: Statement = statement(
     "view_popularity",
     "SELECT id, popularity AS number FROM stanchion_catalog.products
     WHERE listing IN ('draft', 'active', 'disabled', 'archived') AND popularity > 0 AND deleted_at IS NULL",
@@ -68,7 +70,7 @@ async fn count_views(store: &Store, day: i64, views: &[View]) -> Result<Vec<bool
         counted.push(is_seen);
     }
     if !counts.is_empty() {
-        let count = COUNT.query(store).bind(json(&counts)).bind(day);
+        let count = COUNT.query().bind(json(&counts)).bind(day);
         count.execute(store).await?;
     }
     Ok(counted)
@@ -111,7 +113,7 @@ impl Catalog {
 
     /// Lists the products whose popularity is above 0, with their popularity.
     pub async fn popularity(&self) -> Result<Vec<(Uuid, i64)>, StoreError> {
-        let query = POPULARITY.query(&self.store);
+        let query = POPULARITY.query();
         query.read(&self.store, read_number).await
     }
 
@@ -127,7 +129,7 @@ impl Catalog {
         after: Uuid,
         limit: u32,
     ) -> Result<Vec<(Uuid, i64)>, StoreError> {
-        let query = RECENT.query(&self.store).bind(since).bind(after);
+        let query = RECENT.query().bind(since).bind(after);
         let query = query.bind(i64::from(limit));
         query.read(&self.store, read_number).await
     }
@@ -140,9 +142,9 @@ impl Catalog {
         products: &[(Uuid, i64)],
     ) -> Result<u64, StoreError> {
         let numbers = json(&products.iter().copied().collect::<HashMap<Uuid, i64>>());
-        let set = SET.query(&self.store).bind(numbers.clone());
+        let set = SET.query().bind(numbers.clone());
         let changed = set.write(&self.store, |_| Ok(())).await?;
-        let prune = PRUNE.query(&self.store).bind(numbers).bind(since);
+        let prune = PRUNE.query().bind(numbers).bind(since);
         prune.execute(&self.store).await?;
         Ok(changed.len() as u64)
     }

@@ -9,43 +9,45 @@ pub(crate) mod prior;
 
 use futures_util::future::BoxFuture;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::StoreError;
 use stanchion_store::query::{Query, Row};
+use stanchion_store::{Statement, StoreError};
 
 pub use history::{PriceChange, PriceHistory};
 pub use prior::{PartialPriorPrice, PriorPrices};
 
 use crate::model::currency;
 use crate::row::read_id;
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError, Variant};
 
-pub(crate) static CURRENCY: Sql = Sql::new(
+pub(crate) static CURRENCY: Statement = statement(
     "shop_currency",
     "SELECT currency FROM stanchion_catalog.shop WHERE id = 1",
 );
-pub(crate) static FIRST_CURRENCY: Sql = Sql::new(
+pub(crate) static FIRST_CURRENCY: Statement = statement(
     "shop_set_currency",
     "INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, $1) ON CONFLICT DO NOTHING",
 );
 const SET_CURRENCY: &str = "INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, $1)
     ON CONFLICT (id) DO UPDATE SET currency = excluded.currency";
-pub(crate) static USED_CURRENCY: Sql = Sql::new(
+pub(crate) static USED_CURRENCY: Statement = statement(
     "product_currency",
     "SELECT currency FROM stanchion_catalog.variants ORDER BY sku LIMIT 1",
 );
-pub(crate) static ANY_DUE: Sql = Sql::new(
+pub(crate) static ANY_DUE: Statement = statement(
     "product_sale_due",
     "SELECT 1 FROM stanchion_catalog.variants WHERE price_changes_at <= now() ORDER BY price_changes_at LIMIT 1",
 );
-pub(crate) static LOCK_DUE: Sql = Sql::new("product_lock_due", include_str!("prices/lock_due.sql"));
-pub(crate) static REPRICE: Sql = Sql::new("product_reprice", include_str!("prices/reprice.sql"));
+pub(crate) static LOCK_DUE: Statement =
+    statement("product_lock_due", include_str!("prices/lock_due.sql"));
+pub(crate) static REPRICE: Statement =
+    statement("product_reprice", include_str!("prices/reprice.sql"));
 const NOW: &str = "SELECT now() AS read_at";
 
 impl Catalog {
     /// Reads the ISO 4217 code of the shop's currency; `None` until it is set, which the first product can do.
     pub async fn currency(&self) -> Result<Option<String>, CatalogError> {
-        let query = CURRENCY.query(&self.store);
+        let query = CURRENCY.query();
         Ok(query.read(&self.store, read_currency).await?.pop())
     }
 
@@ -59,7 +61,7 @@ impl Catalog {
         // This waits for the transactions that create products, because they share a lock on the row.
         let set = Query::new("shop_set_currency", SET_CURRENCY).bind(code.to_owned());
         set.run_in(&mut tx, |_| Ok(())).await?;
-        let used = USED_CURRENCY.query(&self.store);
+        let used = USED_CURRENCY.query();
         match used.run_in(&mut tx, read_currency).await?.pop() {
             Some(currency) if currency != code => Err(CatalogError::CurrencyInUse { currency }),
             _ => Ok(tx.commit().await?),
@@ -72,13 +74,13 @@ impl Catalog {
     /// preconditions of editors stay valid. A product that another client has locked is left for a later call.
     pub async fn apply_sale_dates(&self) -> Result<usize, CatalogError> {
         // Usually nothing is due, and a read does not compete with writers.
-        let due = ANY_DUE.query(&self.store);
+        let due = ANY_DUE.query();
         if due.read(&self.store, |_| Ok(())).await?.is_empty() {
             return Ok(0);
         }
         let mut tx = self.store.begin().await?;
-        let locked = LOCK_DUE.query(&self.store).run_in(&mut tx, read_id).await?;
-        let reprice = REPRICE.query(&self.store).bind(json(&locked));
+        let locked = LOCK_DUE.query().run_in(&mut tx, read_id).await?;
+        let reprice = REPRICE.query().bind(json(&locked));
         let repriced = reprice.run_in(&mut tx, |row| row.get::<Uuid>("product_id"));
         let repriced = repriced.await?;
         if repriced.is_empty() {

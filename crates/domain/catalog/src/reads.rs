@@ -6,31 +6,31 @@ use rusqlite::Connection;
 use stanchion_kernel::Uuid;
 use stanchion_store::postgres::{Executor, PgRow, query};
 use stanchion_store::query::Row;
-use stanchion_store::{Backend, Store, StoreError, Transaction as _, Tx};
+use stanchion_store::{Backend, Statement, Store, StoreError, Transaction as _, Tx};
 
 use crate::row::{add_variant, finish, read_product};
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError, MAX_LIST_BYTES, Product};
 
-pub(crate) static PRODUCTS_POSTGRES: Sql =
-    Sql::new("product_get", include_str!("reads/products_postgres.sql"));
-pub(crate) static PRODUCT_SQLITE: Sql = Sql::new(
+pub(crate) static PRODUCTS_POSTGRES: Statement =
+    statement("product_get", include_str!("reads/products_postgres.sql"));
+pub(crate) static PRODUCT_SQLITE: Statement = statement(
     "product_get",
     "SELECT {product} FROM stanchion_catalog.products AS p WHERE p.id = $1 AND p.deleted_at IS NULL",
 );
-pub(crate) static VARIANTS_SQLITE: Sql = Sql::new(
+pub(crate) static VARIANTS_SQLITE: Statement = statement(
     "product_get",
     "SELECT {variant} FROM stanchion_catalog.variants AS v WHERE v.product_id = $1",
 );
-static VARIANT_COUNT: Sql = Sql::new(
+static VARIANT_COUNT: Statement = statement(
     "product_get",
     "SELECT count(*) AS variants FROM stanchion_catalog.variants WHERE product_id = $1",
 );
-pub(crate) static LOCK: Sql = Sql::new(
+pub(crate) static LOCK: Statement = statement(
     "product_lock",
     "SELECT id FROM stanchion_catalog.products WHERE id = $1 FOR UPDATE",
 );
-pub(crate) static VISIBILITY: Sql = Sql::new(
+pub(crate) static VISIBILITY: Statement = statement(
     "product_visibility",
     "SELECT id, listing = 'active' AS is_public FROM stanchion_catalog.products WHERE id {in ids $1} AND listing <> 'deleted'",
 );
@@ -113,7 +113,7 @@ impl Catalog {
             }
             Backend::Postgres(postgres) => {
                 // The read is a statement of its own, so that it sees the variants that the previous holder has written.
-                let lock = LOCK.query(&self.store).bind(id);
+                let lock = LOCK.query().bind(id);
                 lock.run_in(tx, |_| Ok(())).await?;
                 let ids = [id];
                 let read = on_postgres(tx.postgres()?, &ids, usize::MAX);
@@ -148,7 +148,7 @@ pub(crate) async fn visibility(
         return Ok(HashMap::new());
     }
     let pair = |row: &Row<'_>| Ok((row.get::<Uuid>("id")?, row.get::<bool>("is_public")?));
-    let found = VISIBILITY.query(store).bind(json(ids)).read(store, pair);
+    let found = VISIBILITY.query().bind(json(ids)).read(store, pair);
     Ok(found.await?.into_iter().collect())
 }
 
@@ -220,7 +220,7 @@ async fn on_postgres(
     ids: &[Uuid],
     max_bytes: usize,
 ) -> Result<Vec<Option<Product>>, StoreError> {
-    let query = query(PRODUCTS_POSTGRES.postgres()).bind(ids);
+    let query = query(PRODUCTS_POSTGRES.postgres(&[]).sql).bind(ids);
     from_rows(query.fetch_all(connection).await?, ids.len(), max_bytes)
 }
 

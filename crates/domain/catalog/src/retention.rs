@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use stanchion_kernel::Uuid;
-use stanchion_store::StoreError;
 use stanchion_store::query::Query;
+use stanchion_store::{Statement, StoreError};
 
 use crate::Catalog;
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 
 /// Time for which a deleted product can be restored.
 pub(crate) const RESTORABLE: Duration = Duration::from_hours(30 * 24);
@@ -15,17 +15,17 @@ pub(crate) const RESTORABLE: Duration = Duration::from_hours(30 * 24);
 const RETENTION: Duration = RESTORABLE.saturating_add(Duration::from_mins(10));
 
 const NAME: &str = "product_prune";
-pub(crate) static PRODUCTS: Sql = Sql::new(NAME, include_str!("retention/products.sql"));
-pub(crate) static IMAGES: Sql = Sql::new(NAME, include_str!("retention/images.sql"));
-pub(crate) static FORMER_SLUGS: Sql = Sql::new(
+pub(crate) static PRODUCTS: Statement = statement(NAME, include_str!("retention/products.sql"));
+pub(crate) static IMAGES: Statement = statement(NAME, include_str!("retention/images.sql"));
+pub(crate) static FORMER_SLUGS: Statement = statement(
     NAME,
     "DELETE FROM stanchion_catalog.former_slugs WHERE product_id {in ids $1}",
 );
-pub(crate) static IMAGE_LISTS: Sql = Sql::new(
+pub(crate) static IMAGE_LISTS: Statement = statement(
     NAME,
     "DELETE FROM stanchion_catalog.image_lists WHERE product_id {in ids $1}",
 );
-pub(crate) static VIEWS: Sql = Sql::new(
+pub(crate) static VIEWS: Statement = statement(
     NAME,
     "DELETE FROM stanchion_catalog.views WHERE product_id {in ids $1}",
 );
@@ -35,7 +35,7 @@ impl Catalog {
     /// number of images.
     pub async fn orphan_expired_images(&self, limit: u32) -> Result<usize, StoreError> {
         let images = IMAGES
-            .query(&self.store)
+            .query()
             .bind_duration(RETENTION)
             .bind(i64::from(limit));
         self.clean_up(images).await
@@ -61,7 +61,7 @@ impl Catalog {
     pub async fn prune_deleted(&self, limit: u32) -> Result<usize, StoreError> {
         let mut tx = self.store.begin().await?;
         let products = PRODUCTS
-            .query(&self.store)
+            .query()
             .bind_duration(RETENTION)
             .bind(i64::from(limit));
         let ids: Vec<Uuid> = products.run_in(&mut tx, |row| row.get("id")).await?;
@@ -71,7 +71,7 @@ impl Catalog {
             return Ok(0);
         }
         for sql in [&FORMER_SLUGS, &IMAGE_LISTS, &VIEWS] {
-            let query = sql.query(&self.store).bind(json(&ids));
+            let query = sql.query().bind(json(&ids));
             query.run_in(&mut tx, |_| Ok(())).await?;
         }
         tx.commit().await?;

@@ -3,24 +3,25 @@
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind, append};
 use stanchion_store::query::Row;
-use stanchion_store::{StoreError, Tx};
+use stanchion_store::{Statement, StoreError, Tx};
 
 use crate::history::ChangeKind;
 use crate::history::diff::Diff;
 use crate::row::read_revision;
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError, IMAGE_TOPIC, Product, ProductState, Revision};
 
-pub(crate) static TOUCH: Sql = Sql::new("product_touch", include_str!("revisions/touch.sql"));
-pub(crate) static LEAVE_CATEGORIES: Sql = Sql::new(
+pub(crate) static TOUCH: Statement =
+    statement("product_touch", include_str!("revisions/touch.sql"));
+pub(crate) static LEAVE_CATEGORIES: Statement = statement(
     "product_leave_categories",
     include_str!("revisions/leave_categories.sql"),
 );
-pub(crate) static DELETE_VARIANTS: Sql = Sql::new(
+pub(crate) static DELETE_VARIANTS: Statement = statement(
     "product_delete",
     "DELETE FROM stanchion_catalog.variants WHERE product_id = $1",
 );
-static ORPHAN_IMAGES: Sql = Sql::new(
+static ORPHAN_IMAGES: Statement = statement(
     "image_orphan",
     "UPDATE stanchion_catalog.images SET state = 'orphaned' WHERE product_id = $1 AND NOT ($2 AND state = 'ready')",
 );
@@ -32,14 +33,14 @@ impl Catalog {
     /// remain as orphans, so that their files can be deleted first.
     pub async fn delete(&self, tx: &mut Tx, product: &Product) -> Result<(), CatalogError> {
         let ids = json(&[product.id]);
-        let touch = TOUCH.query_with(&self.store, &["delete"]).bind(ids.clone());
+        let touch = TOUCH.query_with(&["delete"]).bind(ids.clone());
         let revision = touch.run_in(tx, read_revision).await?.pop();
         let version = revision.ok_or(CatalogError::NotFound)?.version;
         for query in [
-            DELETE_VARIANTS.query(&self.store).bind(product.id),
-            LEAVE_CATEGORIES.query(&self.store).bind(ids),
+            DELETE_VARIANTS.query().bind(product.id),
+            LEAVE_CATEGORIES.query().bind(ids),
             ORPHAN_IMAGES
-                .query(&self.store)
+                .query()
                 .bind(product.id)
                 .bind(self.action.is_some()),
         ] {
@@ -76,7 +77,7 @@ impl Catalog {
         tx: &mut Tx,
         ids: &[Uuid],
     ) -> Result<Vec<Revision>, CatalogError> {
-        let touch = TOUCH.query(&self.store).bind(json(ids));
+        let touch = TOUCH.query().bind(json(ids));
         let touched = touch.run_in(tx, read_touched).await?;
         let (revisions, changes): (Vec<Revision>, Vec<Change>) = touched.into_iter().unzip();
         append(tx, changes).await?;

@@ -10,14 +10,14 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::StoreError;
 use stanchion_store::query::Row;
+use stanchion_store::{Dialect, StoreError};
 
 use crate::model::{
     Category, FoundVariant, Image, Price, Private, Product, ProductFields, ProductLink, Revision,
     Sale, Status, Variant, VariantFields,
 };
-use crate::sql::{Dialect, json};
+use crate::sql::json;
 
 /// A column that stores a field of `T`: its name, and its value.
 pub(crate) enum Column<T> {

@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use serde::Serialize;
 use stanchion_kernel::Timestamp;
-use stanchion_store::StoreError;
 use stanchion_store::query::{Query, Row};
+use stanchion_store::{Statement, StoreError};
 use utoipa::ToSchema;
 
 use crate::Catalog;
-use crate::sql::{Sql, json, texts};
+use crate::sql::{json, statement, texts};
 
 const COUNT: &str = include_str!("search_misses/count.sql");
 const PRUNE: &str = include_str!("search_misses/prune.sql");
 const LIST: &str =
     "SELECT q, dropped_words, count, last_counted_at FROM stanchion_catalog.search_misses
     ORDER BY count DESC, last_counted_at DESC, q LIMIT $1";
-static DELETE: Sql = Sql::new(
+static DELETE: Statement = statement(
     "search_miss_delete",
     "DELETE FROM stanchion_catalog.search_misses WHERE q {in texts $1} RETURNING q",
 );
@@ -70,7 +70,7 @@ impl Catalog {
 
     /// Deletes a text with its count, and returns whether it was stored.
     pub async fn delete_search_miss(&self, text: &str) -> Result<bool, StoreError> {
-        let query = DELETE.query(&self.store).bind(texts(&[text]));
+        let query = DELETE.query().bind(texts(&[text]));
         let deleted = query.write(&self.store, |_| Ok(())).await?;
         Ok(!deleted.is_empty())
     }

@@ -9,13 +9,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rusqlite::Connection;
 use stanchion_kernel::Uuid;
+use stanchion_store::Statement;
 
 use crate::lists::SCAN_BYTES;
 use crate::row::read_id;
-use crate::sql::Sql;
+use crate::sql::statement;
 use crate::{Catalog, CatalogError, Product, reads};
 
-static ALL_IDS: Sql = Sql::new(
+static ALL_IDS: Statement = statement(
     "product_check",
     "SELECT id FROM stanchion_catalog.products ORDER BY id",
 );

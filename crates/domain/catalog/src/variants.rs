@@ -6,12 +6,12 @@ use rusqlite::Connection;
 use stanchion_kernel::Uuid;
 use stanchion_store::postgres::{Executor as _, Flight, PgQuery, query};
 use stanchion_store::query::{Query, Row};
-use stanchion_store::{Backend, Postgres, Reserved, Store, StoreError, Tx};
+use stanchion_store::{Backend, Postgres, Reserved, Statement, Store, StoreError, Tx};
 
 use crate::prices::prior::FormerPrices;
 use crate::query::{check_count, check_limit, fingerprint, normalized};
 use crate::row::{read_found_variant, read_status};
-use crate::sql::{Sql, json, texts};
+use crate::sql::{json, statement, texts};
 use crate::{
     Catalog, CatalogError, FoundVariant, MAX_PAGE_BYTES, Page, PriorPrices, Status, VariantQuery,
 };
@@ -23,16 +23,17 @@ pub const UNTRACKED_SQLITE: &str =
 pub const UNTRACKED_POSTGRES: &str =
     "SELECT sku FROM stanchion_catalog.variants WHERE NOT track_stock";
 
-pub(crate) static FIND: Sql = Sql::new("variant_get", include_str!("variants/find.sql"));
-pub(crate) static LOCK: Sql = Sql::new("product_lock_sku", include_str!("variants/lock.sql"));
-pub(crate) static STATUSES: Sql =
-    Sql::new("product_statuses", include_str!("variants/statuses.sql"));
-pub(crate) static PRODUCT_ID: Sql = Sql::new(
+pub(crate) static FIND: Statement = statement("variant_get", include_str!("variants/find.sql"));
+pub(crate) static LOCK: Statement =
+    statement("product_lock_sku", include_str!("variants/lock.sql"));
+pub(crate) static STATUSES: Statement =
+    statement("product_statuses", include_str!("variants/statuses.sql"));
+pub(crate) static PRODUCT_ID: Statement = statement(
     "variant_product",
     "SELECT id, product_id FROM stanchion_catalog.variants WHERE id {in ids $1}",
 );
 /// Finds the SKU at which the search for a page of public variants ends, so that a catalog of drafts is not read all at once.
-pub(crate) static SEARCH_END: Sql = Sql::new(
+pub(crate) static SEARCH_END: Statement = statement(
     "variant_search_end",
     "SELECT sku FROM stanchion_catalog.variants WHERE sku > $1 ORDER BY sku LIMIT 1 OFFSET 2000",
 );
@@ -60,10 +61,10 @@ struct Find {
 }
 
 impl Find {
-    fn into_query(mut self, store: &Store) -> Query {
+    fn into_query(mut self) -> Query {
         // With a parameter, PostgreSQL would plan each execution again, to leave the image out.
         self.features.extend(self.with_images.then_some("image"));
-        let query = FIND.query_with(store, &self.features);
+        let query = FIND.query_with(&self.features);
         let query = match self.id {
             Some(id) => query.bind(id),
             None => query.bind(self.skus),
@@ -127,7 +128,7 @@ impl Catalog {
             ..Find::default()
         };
         let mut flight = Flight::new();
-        let rows = flight.add(find.into_query(&self.store).into_postgres());
+        let rows = flight.add(find.into_query().into_postgres());
         let former = details.then(|| flight.add(FormerPrices::query("skus", texts(skus))));
         let also = flight.add(also);
         let mut responses = postgres.acquire().await?.send(flight).await?;
@@ -179,7 +180,7 @@ impl Catalog {
         let mut end = None;
         if query.public_only && query.skus.is_empty() && query.barcodes.is_empty() {
             let start = after.clone().unwrap_or_default();
-            let find = SEARCH_END.query(&self.store).bind(start);
+            let find = SEARCH_END.query().bind(start);
             let found = find.read(&self.store, |row| row.lossy_text("sku")).await?;
             end = found.into_iter().next();
         }
@@ -232,18 +233,18 @@ impl Catalog {
         wait: bool,
     ) -> Result<Vec<String>, CatalogError> {
         let features: &[&str] = if wait { &[] } else { &["skip"] };
-        let lock = LOCK.query_with(&self.store, features).bind(texts(skus));
+        let lock = LOCK.query_with(features).bind(texts(skus));
         Ok(lock.run_in(tx, |row| row.get("sku")).await?)
     }
 
     /// Returns the statement of [`Catalog::lock_skus`] that waits for one variant, for a flight on PostgreSQL.
     pub fn lock_sku_query(&self, sku: &str) -> PgQuery {
-        LOCK.query(&self.store).bind(texts(&[sku])).into_postgres()
+        LOCK.query().bind(texts(&[sku])).into_postgres()
     }
 
     /// Returns the statement of [`Catalog::statuses`], for a flight on PostgreSQL. It leaves out SKUs without a variant.
     pub fn statuses_query(skus: &[String]) -> PgQuery<(String, Status)> {
-        query(STATUSES.postgres())
+        query(STATUSES.postgres(&[]).sql)
             .bind(skus)
             .named("product_statuses")
             .map(|row| {
@@ -253,7 +254,7 @@ impl Catalog {
     }
 
     async fn find_variants(&self, find: Find) -> Result<Vec<FoundVariant>, CatalogError> {
-        let query = find.into_query(&self.store);
+        let query = find.into_query();
         let mut found = query.read(&self.store, read_found_variant).await?;
         for image in found.iter_mut().filter_map(|found| found.image.as_mut()) {
             self.publish(image);
@@ -279,7 +280,7 @@ pub(crate) async fn product_ids(
     variants: Vec<Uuid>,
 ) -> Result<Vec<Option<Uuid>>, StoreError> {
     let pair = |row: &Row<'_>| Ok((row.get("id")?, row.get("product_id")?));
-    let find = PRODUCT_ID.query(&store).bind(json(&variants));
+    let find = PRODUCT_ID.query().bind(json(&variants));
     let found: HashMap<Uuid, Uuid> = find.read(&store, pair).await?.into_iter().collect();
     Ok(variants.iter().map(|id| found.get(id).copied()).collect())
 }

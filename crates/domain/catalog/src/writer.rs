@@ -69,9 +69,7 @@ impl Catalog {
     ) -> Result<Vec<Option<Saved>>, CatalogError> {
         match self.store.backend() {
             Backend::Sqlite(file) => sqlite::write(&self.store, file, Some(tx), writes).await,
-            Backend::Postgres(_) => {
-                postgres::write_deferred(&self.store, tx, &writes, IfLocked::Skip).await
-            }
+            Backend::Postgres(_) => postgres::write_deferred(tx, &writes, IfLocked::Skip).await,
         }
     }
 

@@ -150,7 +150,7 @@ mod tests {
             SELECT gen_random_uuid(), 'm' || n % 50, '{}', now() - n * interval '1 hour' FROM generate_series(1, 20000) AS n; ANALYZE";
         database.psql(fill).await;
         for sql in [CURRENT, HISTORY] {
-            let plan = database.plan(&for_postgres(sql), Plan::Generic).await;
+            let plan = database.plan(for_postgres(sql), Plan::Generic).await;
             assert!(
                 plan.contains("Index") && !plan.contains("Seq Scan"),
                 "{plan}"
@@ -163,7 +163,7 @@ mod tests {
         let file = SqliteFile::temporary();
         file.execute(MIGRATIONS.sqlite[0].sql);
         for sql in [CURRENT, HISTORY] {
-            let plan = file.plan(&for_sqlite(sql));
+            let plan = file.plan(for_sqlite(sql));
             assert!(plan.contains("SEARCH") && !plan.contains("SCAN"), "{plan}");
         }
     }

@@ -150,7 +150,7 @@ mod tests {
     fn incidents_are_listed_by_an_index_on_sqlite() {
         let file = SqliteFile::temporary();
         file.execute(MIGRATIONS.sqlite[0].sql);
-        let plan = file.plan(&for_sqlite(LIST));
+        let plan = file.plan(for_sqlite(LIST));
         assert!(plan.starts_with("SEARCH"), "{plan}");
     }
 
@@ -163,7 +163,7 @@ mod tests {
         let fill = "INSERT INTO stanchion_incident.incidents (id, incident, announced) \
             SELECT gen_random_uuid(), '{}', 1 FROM generate_series(1, 1000); ANALYZE";
         database.psql(fill).await;
-        let plan = database.plan(&for_postgres(LIST), Plan::Generic).await;
+        let plan = database.plan(for_postgres(LIST), Plan::Generic).await;
         assert!(plan.contains("Index"), "{plan}");
     }
 }

@@ -16,8 +16,7 @@ pub(crate) const FORMER: &str = "SELECT f.sku, f.epoch, f.last_version, f.presen
 /// Adds a SKU to the former ones of its product.
 pub(crate) const ADD: &str = "INSERT INTO stanchion_stock.former_skus (sku, epoch, last_version, present_sku, present_epoch, position)
     SELECT $1, $2, $3, $1, $2, count(*) FROM stanchion_stock.former_skus WHERE present_sku = $1 AND present_epoch = $2";
-/// Points all former SKUs of a product to its new one, so that no reader has to follow a chain. SQLite numbers parameters by
-/// their first use, so they must appear in order.
+/// Points all former SKUs of a product to its new one, so that no reader has to follow a chain.
 pub(crate) const REDIRECT: &str =
     "UPDATE stanchion_stock.former_skus SET present_sku = $1, present_epoch = $2
     WHERE present_sku = $3 AND present_epoch = $4";

@@ -190,7 +190,7 @@ mod tests {
         let file = SqliteFile::temporary();
         migrate(&file.url()).await;
         let [by_sku, sorted, by_code] =
-            [BY_SKU, SORTED, BY_CODE].map(|sql| file.plan(&for_sqlite(sql)));
+            [BY_SKU, SORTED, BY_CODE].map(|sql| file.plan(for_sqlite(sql)));
         let index = "COVERING INDEX stanchion_catalog_variants_by_sku_for_stock";
         assert!(
             by_sku.contains(&format!("{index} (sku>?)")) && !by_sku.contains("FOR ORDER BY"),

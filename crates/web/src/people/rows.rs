@@ -274,7 +274,7 @@ mod tests {
         ] {
             // These are not tables, but rows that the statement has already found.
             let plan = file
-                .plan(&for_sqlite(sql))
+                .plan(for_sqlite(sql))
                 .replace("SCAN ancestor", "")
                 .replace("SCAN link", "");
             assert_lacks(&plan, "SCAN");

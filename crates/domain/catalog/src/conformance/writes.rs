@@ -2,16 +2,16 @@ use std::sync::Arc;
 
 use serde_json::json;
 use stanchion_kernel::Uuid;
-use stanchion_store::StoreError;
 use stanchion_store::feed::Kind;
 use stanchion_store::query::Row;
+use stanchion_store::{Statement, StoreError};
 
 use super::{Subject, active, changes, product, product_changes, product_in_sizes, product_with};
 use crate::row::read_revision;
-use crate::sql::Sql;
+use crate::sql::statement;
 use crate::{CATEGORY_TOPIC, CatalogError, Precondition, ProductState, Revision, TOPIC};
 
-static ROW_STATE: Sql = Sql::new(
+static ROW_STATE: Statement = statement(
     "product_row_state",
     "SELECT version, updated_at, deleted_at IS NOT NULL AS deleted FROM stanchion_catalog.products WHERE id = $1",
 );
@@ -163,7 +163,7 @@ pub(super) async fn a_deleted_product_cannot_be_read_and_has_a_new_version(subje
     assert_eq!(subject.read(created.id).await, None);
     let variant = catalog.variant(created.variants[0].id).await;
     assert_eq!(variant.expect("a result"), None);
-    let query = ROW_STATE.query(&catalog.store).bind(created.id);
+    let query = ROW_STATE.query().bind(created.id);
     let rows = query.read(&catalog.store, read_row_state).await;
     let (revision, is_deleted) = rows.expect("a result").pop().expect("the row stays");
     assert_eq!((revision.version, is_deleted), (2, true));

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::Statement;
 
 use super::diff::{VARIANT, fingerprint};
 use super::operation::{Edit, Operation};
@@ -11,7 +12,7 @@ use super::{ChangeKind, FieldDiff, Planned, SkipReason, Step, Task, undo};
 use crate::owners::{self, Owners};
 use crate::retention::RESTORABLE;
 use crate::row::read_revision;
-use crate::sql::Sql;
+use crate::sql::statement;
 use crate::{
     Catalog, CatalogError, Category, Image, ImageState, Product, ProductFields, ProductInput,
     Revision, VariantFields, Write, prepare,
@@ -20,7 +21,7 @@ use crate::{
 /// Size after which a batch ends, which is about 700 variants. On SQLite, checkout waits while they are written.
 const BATCH_BYTES: usize = 256 << 10;
 
-pub(crate) static DELETED: Sql = Sql::new(
+pub(crate) static DELETED: Statement = statement(
     "product_deleted",
     "SELECT version, updated_at, deleted_at FROM stanchion_catalog.products WHERE id = $1",
 );
@@ -95,7 +96,7 @@ impl Catalog {
     }
 
     async fn remains(&self, id: Uuid, now: Timestamp) -> Result<Option<Product>, CatalogError> {
-        let query = DELETED.query(&self.store).bind(id);
+        let query = DELETED.query().bind(id);
         let found = query.read(&self.store, |row| {
             Ok((read_revision(row)?, row.optional_time("deleted_at")?))
         });

@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 use stanchion_kernel::{Author, Timestamp, Uuid};
-use stanchion_store::StoreError;
 use stanchion_store::query::Row;
+use stanchion_store::{Statement, StoreError};
 use utoipa::ToSchema;
 
 use super::diff::Diff;
@@ -13,7 +13,7 @@ use super::{
     successor,
 };
 use crate::row::read_id;
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError, Page};
 
 /// Size after which a page ends. One change can be much larger than a typical page, so a number of rows is not enough of a bound.
@@ -21,10 +21,10 @@ const PAGE_BYTES: i64 = 256 << 10;
 /// Fingerprint for the cursors of actions.
 const ACTION_LIST: &[u8; 16] = b"history: actions";
 
-pub(crate) static ACTIONS: Sql = Sql::new("history_actions", include_str!("actions.sql"));
-pub(crate) static CHANGES: Sql = Sql::new("history_changes", include_str!("changes.sql"));
-pub(crate) static SKIPS: Sql = Sql::new("history_skips", include_str!("skips.sql"));
-pub(crate) static CHANGED_PRODUCTS: Sql = Sql::new(
+pub(crate) static ACTIONS: Statement = statement("history_actions", include_str!("actions.sql"));
+pub(crate) static CHANGES: Statement = statement("history_changes", include_str!("changes.sql"));
+pub(crate) static SKIPS: Statement = statement("history_skips", include_str!("skips.sql"));
+pub(crate) static CHANGED_PRODUCTS: Statement = statement(
     "history_changes",
     "SELECT DISTINCT product_id AS id FROM stanchion_catalog.changes WHERE action_id = $1 AND product_id >= $2 ORDER BY product_id LIMIT $3",
 );
@@ -122,7 +122,7 @@ impl Catalog {
     /// # Errors
     /// [`CatalogError::NotFound`].
     pub async fn action(&self, id: Uuid) -> Result<ActionView, CatalogError> {
-        let query = ACTIONS.query_with(&self.store, &["one"]).bind(id);
+        let query = ACTIONS.query_with(&["one"]).bind(id);
         let mut found = query.read(&self.store, ActionView::read).await?;
         found.pop().ok_or(CatalogError::NotFound)
     }
@@ -139,7 +139,7 @@ impl Catalog {
         features.extend(filter.author.is_some().then_some("author"));
         features.extend(filter.hide_edits.then_some("without_edits"));
         let query = ACTIONS
-            .query_with(&self.store, &features)
+            .query_with(&features)
             .bind(before.unwrap_or(Uuid::max()))
             .bind(i64::from(limit) + 1)
             .bind(filter.author);
@@ -160,7 +160,7 @@ impl Catalog {
     ) -> Result<Page<HistoryEntry>, CatalogError> {
         let before = self.read_cursor::<i64>(id.as_bytes(), cursor)?;
         let query = CHANGES
-            .query(&self.store)
+            .query()
             .bind(id)
             .bind(before.unwrap_or(i64::MAX))
             .bind(PAGE_BYTES)
@@ -215,7 +215,7 @@ impl Catalog {
         self.action(id).await?;
         let from = self.read_cursor::<Uuid>(id.as_bytes(), cursor)?;
         let query = SKIPS
-            .query(&self.store)
+            .query()
             .bind(id)
             .bind(from.unwrap_or_default())
             .bind(PAGE_BYTES)
@@ -236,7 +236,7 @@ impl Catalog {
         limit: u32,
     ) -> Result<Vec<Uuid>, StoreError> {
         let query = CHANGED_PRODUCTS
-            .query(&self.store)
+            .query()
             .bind(action)
             .bind(from)
             .bind(i64::from(limit));
@@ -251,7 +251,7 @@ impl Catalog {
         products: &[Uuid],
     ) -> Result<(Vec<Recorded>, usize), StoreError> {
         let query = CHANGES
-            .query_with(&self.store, &["action"])
+            .query_with(&["action"])
             .bind(action)
             .bind(json(products))
             .bind(PAGE_BYTES)

@@ -5,20 +5,20 @@ use std::sync::Arc;
 use rusqlite::Connection;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::postgres::{PgQuery, query};
-use stanchion_store::{Backend, Store, StoreError, Transaction as _, Tx};
+use stanchion_store::{Backend, Statement, Store, StoreError, Transaction as _, Tx};
 
 use super::diff::{Diff, category_values};
 use super::{Action, ChangeKind};
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::{Catalog, Category, Private, Product, Write};
 
 const NAME: &str = "history_record";
 const RECORD_POSTGRES: &str = include_str!("record.sql");
-static ACTION_SQLITE: Sql = Sql::new(
+static ACTION_SQLITE: Statement = statement(
     NAME,
     "INSERT OR IGNORE INTO stanchion_catalog.actions (id, kind, author_id, author_name, created_at) VALUES ($1, $2, $3, $4, $5)",
 );
-static CHANGE_SQLITE: Sql = Sql::new(
+static CHANGE_SQLITE: Statement = statement(
     NAME,
     "INSERT INTO stanchion_catalog.changes (action_id, product_id, version, changed_at, kind, category, name, diff)
     VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",

@@ -10,13 +10,13 @@
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Author, Timestamp, Uuid};
 use stanchion_store::query::Row;
-use stanchion_store::{StoreError, Tx};
+use stanchion_store::{Statement, StoreError, Tx};
 
 use super::operation::Operation;
 use super::reads::{ACTIONS, read_action};
 use super::{Action, ActionInput, ActionKind, ActionView, BulkOperation, Planned, successor};
 use crate::row::read_id;
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError, FieldError};
 
 /// Largest number of product ids in a request. They fit into a body of 1 MiB.
@@ -31,20 +31,20 @@ const SECOND_PASS: &str = "second_pass";
 pub(super) const FINISHED: &str = "finished";
 
 const NAME: &str = "action_run";
-static ADD_ACTION: Sql = Sql::new(
+static ADD_ACTION: Statement = statement(
     NAME,
     "INSERT INTO stanchion_catalog.actions (id, kind, author_id, author_name, created_at) VALUES ($1, $2, $3, $4, now())",
 );
-static ADD_RUN: Sql = Sql::new(
+static ADD_RUN: Statement = statement(
     NAME,
     "INSERT INTO stanchion_catalog.runs (action_id, task, phase, next_id, total) VALUES ($1, $2, $3, $4, $5)",
 );
-static PUT_ITEMS: Sql = Sql::new(NAME, include_str!("put_items.sql"));
-pub(crate) static COUNT_CHANGED: Sql = Sql::new(
+static PUT_ITEMS: Statement = statement(NAME, include_str!("put_items.sql"));
+pub(crate) static COUNT_CHANGED: Statement = statement(
     NAME,
     "SELECT count(DISTINCT product_id) AS total FROM stanchion_catalog.changes WHERE action_id = $1",
 );
-pub(crate) static UNFINISHED: Sql = Sql::new(
+pub(crate) static UNFINISHED: Statement = statement(
     "action_unfinished",
     "SELECT r.action_id, a.kind AS action_kind, a.author_id, a.author_name, r.task, r.phase, r.next_id
     FROM stanchion_catalog.runs AS r
@@ -52,17 +52,17 @@ pub(crate) static UNFINISHED: Sql = Sql::new(
     CROSS JOIN stanchion_catalog.actions AS a ON a.id = r.action_id --? !postgres
     WHERE r.phase <> 'finished' ORDER BY r.action_id LIMIT 1000",
 );
-pub(crate) static ITEMS: Sql = Sql::new(
+pub(crate) static ITEMS: Statement = statement(
     NAME,
     "SELECT product_id AS id FROM stanchion_catalog.run_items WHERE action_id = $1 AND product_id >= $2 AND is_refused = $3
     ORDER BY product_id LIMIT $4",
 );
-pub(crate) static ADVANCE: Sql = Sql::new(
+pub(crate) static ADVANCE: Statement = statement(
     NAME,
     "UPDATE stanchion_catalog.runs SET phase = $4, next_id = $5, done = done + $6, skipped = skipped + $7
     WHERE action_id = $1 AND phase = $2 AND next_id = $3 RETURNING 1",
 );
-pub(crate) static CANCEL: Sql = Sql::new(
+pub(crate) static CANCEL: Statement = statement(
     NAME,
     "UPDATE stanchion_catalog.runs SET phase = 'finished', canceled_by = $2 WHERE action_id = $1 AND phase <> 'finished'",
 );
@@ -142,7 +142,7 @@ impl Catalog {
         ids.sort_unstable();
         ids.dedup();
         let total = if let Some(action) = task.products_of {
-            let query = COUNT_CHANGED.query(&self.store).bind(action);
+            let query = COUNT_CHANGED.query().bind(action);
             let mut totals = query
                 .read(&self.store, |row| row.get::<i64>("total"))
                 .await?;
@@ -203,8 +203,7 @@ impl Catalog {
         author: Author,
         selection: &Selection,
     ) -> Result<ActionView, CatalogError> {
-        let store = &self.store;
-        let running = UNFINISHED.query(store).run_in(tx, read_action).await?;
+        let running = UNFINISHED.query().run_in(tx, read_action).await?;
         let own = running
             .iter()
             .filter(|action| action.author.id == author.id)
@@ -223,23 +222,23 @@ impl Catalog {
         let items: Vec<[Uuid; 1]> = selection.ids.iter().map(|id| [*id]).collect();
         for query in [
             ADD_ACTION
-                .query(store)
+                .query()
                 .bind(id)
                 .bind(kind.as_str().to_owned())
                 .bind(author.id)
                 .bind(author.name),
             ADD_RUN
-                .query(store)
+                .query()
                 .bind(id)
                 .bind(json(&selection.task))
                 .bind(FIRST_PASS.to_owned())
                 .bind(Uuid::nil())
                 .bind(selection.total),
-            PUT_ITEMS.query(store).bind(id).bind(json(&items)),
+            PUT_ITEMS.query().bind(id).bind(json(&items)),
         ] {
             query.run_in(tx, |_| Ok(())).await?;
         }
-        let query = ACTIONS.query_with(store, &["one"]).bind(id);
+        let query = ACTIONS.query_with(&["one"]).bind(id);
         let mut found = query.run_in(tx, ActionView::read).await?;
         found.pop().ok_or(CatalogError::NotFound)
     }
@@ -249,7 +248,7 @@ impl Catalog {
     /// # Errors
     /// [`CatalogError::NotFound`] if the action is missing, or is neither a bulk change nor an undo.
     pub async fn cancel_run(&self, id: Uuid, author: Author) -> Result<ActionView, CatalogError> {
-        let cancel = CANCEL.query(&self.store).bind(id).bind(author.name);
+        let cancel = CANCEL.query().bind(id).bind(author.name);
         cancel.execute(&self.store).await?;
         let action = self.action(id).await?;
         if action.progress.is_none() {
@@ -260,10 +259,7 @@ impl Catalog {
 
     /// Lists up to 1,000 unfinished runs, oldest first. One whose task only a later release knows is left to that release.
     pub async fn unfinished_runs(&self) -> Result<Vec<Run>, StoreError> {
-        let runs = UNFINISHED
-            .query(&self.store)
-            .read(&self.store, read_run)
-            .await?;
+        let runs = UNFINISHED.query().read(&self.store, read_run).await?;
         Ok(runs.into_iter().flatten().collect())
     }
 
@@ -274,7 +270,7 @@ impl Catalog {
             return self.changed_products(action, run.next_id, BATCH_SIZE).await;
         }
         let query = ITEMS
-            .query(&self.store)
+            .query()
             .bind(run.action.id)
             .bind(run.next_id)
             .bind(is_second_pass)
@@ -316,7 +312,7 @@ impl Catalog {
             }
         }
         let advance = ADVANCE
-            .query(&self.store)
+            .query()
             .bind(run.action.id)
             .bind(run.phase.clone())
             .bind(run.next_id)
@@ -330,10 +326,7 @@ impl Catalog {
             ));
         }
         if !items.is_empty() {
-            let put = PUT_ITEMS
-                .query(&self.store)
-                .bind(run.action.id)
-                .bind(json(&items));
+            let put = PUT_ITEMS.query().bind(run.action.id).bind(json(&items));
             put.run_in(tx, |_| Ok(())).await?;
         }
         Ok(Run {

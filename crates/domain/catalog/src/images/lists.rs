@@ -4,20 +4,20 @@ use std::collections::HashMap;
 
 use stanchion_kernel::Uuid;
 use stanchion_store::query::{Query, Row};
-use stanchion_store::{StoreError, Tx};
+use stanchion_store::{Statement, StoreError, Tx};
 
 use super::{execute, read_json};
 use crate::model::ImageList;
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError};
 
-pub(super) static LISTS: Sql = Sql::new(
+pub(super) static LISTS: Statement = statement(
     "image_lists",
     "SELECT product_id, CAST(list AS text) AS list, CAST(downloaded AS text) AS downloaded
     FROM stanchion_catalog.image_lists
     WHERE product_id {in ids $1}",
 );
-pub(super) static IMAGES: Sql = Sql::new(
+pub(super) static IMAGES: Statement = statement(
     "image_list_images",
     "SELECT product_id, id, is_listed FROM stanchion_catalog.images
     WHERE product_id {in ids $1}",
@@ -40,8 +40,8 @@ impl Catalog {
         products: &[Uuid],
     ) -> Result<Vec<ImageList>, CatalogError> {
         let products = json(products);
-        let lists = LISTS.query(&self.store).bind(products.clone());
-        let images = IMAGES.query(&self.store).bind(products);
+        let lists = LISTS.query().bind(products.clone());
+        let images = IMAGES.query().bind(products);
         // The images are read last, so that one that a job has just added does not seem deleted.
         let (lists, images) = if let Some(tx) = tx {
             let lists = lists.run_in(tx, read_list).await?;

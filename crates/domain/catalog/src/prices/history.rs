@@ -7,21 +7,22 @@ use std::time::Duration;
 
 use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::StoreError;
 use stanchion_store::query::Row;
+use stanchion_store::{Statement, StoreError};
 use utoipa::ToSchema;
 
 use crate::model::price::amount_at;
 use crate::row::read_sale;
-use crate::sql::Sql;
+use crate::sql::statement;
 use crate::{Catalog, CatalogError, Money, Sale};
 
-static PRESENT: Sql = Sql::new(
+static PRESENT: Statement = statement(
     "variant_prices",
     "SELECT regular_price, sale_price, sale_starts_at, sale_ends_at, currency, created_at, updated_at, now() AS read_at
     FROM stanchion_catalog.variants WHERE id = $1",
 );
-pub(crate) static FORMER: Sql = Sql::new("variant_former_prices", include_str!("former.sql"));
+pub(crate) static FORMER: Statement =
+    statement("variant_former_prices", include_str!("former.sql"));
 /// Number of former periods that a page reads. Each has at most three changes.
 const PERIODS: u16 = 100;
 pub(super) const TICK: Duration = Duration::from_micros(1);
@@ -72,7 +73,7 @@ impl Catalog {
         id: Uuid,
         cursor: Option<&str>,
     ) -> Result<PriceHistory, CatalogError> {
-        let present = PRESENT.query(&self.store).bind(id);
+        let present = PRESENT.query().bind(id);
         let present = present.read(&self.store, Present::read).await?.pop();
         let present = present.ok_or(CatalogError::NotFound)?;
         let (mut periods, until) = match self.read_cursor::<Timestamp>(id.as_bytes(), cursor)? {
@@ -81,7 +82,7 @@ impl Catalog {
             None => (vec![present.period], present.updated_at),
         };
         let former = FORMER
-            .query(&self.store)
+            .query()
             .bind(id)
             .bind_duration(until.since(Timestamp::default()))
             .bind(i64::from(PERIODS));

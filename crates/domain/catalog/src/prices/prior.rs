@@ -13,13 +13,13 @@ use std::time::Duration;
 
 use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::StoreError;
 use stanchion_store::postgres::{PgQuery, PgRow};
 use stanchion_store::query::Row;
+use stanchion_store::{Statement, StoreError};
 use utoipa::ToSchema;
 
 use super::history::{Period, TICK};
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::{Catalog, LAST_TIME, Money, Product, Variant};
 
 const WINDOW: Duration = Duration::from_hours(30 * 24);
@@ -28,7 +28,7 @@ const MAX_PERIODS: u16 = if cfg!(test) { 100 } else { 50_000 };
 /// The same for a flight, in which other products would have to wait for them.
 const MAX_FLIGHT_PERIODS: u16 = MAX_PERIODS / 10;
 
-pub(crate) static PERIODS: Sql = Sql::new("variant_prior_prices", include_str!("prior.sql"));
+pub(crate) static PERIODS: Statement = statement("variant_prior_prices", include_str!("prior.sql"));
 
 /// The prior prices of variants that are on sale. Each variant has at most one of the two kinds.
 #[derive(Debug, Default)]
@@ -160,7 +160,7 @@ impl Catalog {
         }
         let ids: Vec<Uuid> = variants.iter().map(|variant| variant.id).collect();
         let query = PERIODS
-            .query(&self.store)
+            .query()
             .bind(json(&ids))
             .bind_duration(WINDOW)
             .bind(i64::from(MAX_PERIODS));
@@ -175,7 +175,7 @@ impl Catalog {
 impl FormerPrices {
     /// Returns the statement for a flight that also reads the variants. `keys` is a JSON array of the `kind` `products` or `skus`.
     pub(crate) fn query(kind: &'static str, keys: String) -> PgQuery {
-        (*PERIODS)
+        PERIODS
             .query_with(&[kind])
             .bind(keys)
             .bind_duration(WINDOW)

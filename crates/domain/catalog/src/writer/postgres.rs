@@ -9,7 +9,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::append_postgres;
 use stanchion_store::postgres::{Flight, PgQuery, query};
 use stanchion_store::query::Row;
-use stanchion_store::{Store, StoreError, Transaction as _, Tx};
+use stanchion_store::{Statement, Store, StoreError, Transaction as _, Tx};
 
 use super::claims::{Claims, Lookup, derived_slug};
 use super::{Accepted, accept, feed_entries, first_currency, lost_race, results};
@@ -17,14 +17,14 @@ use crate::history::record;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
 use crate::row::{Column, PRODUCT_COLUMNS, VARIANT_COLUMNS, read_revision};
-use crate::sql::{Dialect, Sql, json};
+use crate::sql::{json, statement};
 use crate::tree::category_keys;
 use crate::{CatalogError, Revision, Saved, VariantWrite, Write, categories, prices, sort_key};
 
-pub(crate) static LOCK: Sql = Sql::new("product_lock", include_str!("lock.sql"));
-static PRODUCTS: Sql = Sql::new("product_write", include_str!("products.sql"));
-pub(crate) static VARIANTS: Sql = Sql::new("variant_write", include_str!("variants.sql"));
-pub(crate) static REMOVE_VARIANTS: Sql = Sql::new(
+pub(crate) static LOCK: Statement = statement("product_lock", include_str!("lock.sql"));
+static PRODUCTS: Statement = statement("product_write", include_str!("products.sql"));
+pub(crate) static VARIANTS: Statement = statement("variant_write", include_str!("variants.sql"));
+pub(crate) static REMOVE_VARIANTS: Statement = statement(
     "variant_delete",
     "DELETE FROM stanchion_catalog.variants WHERE id {in ids $1}",
 );
@@ -40,7 +40,7 @@ pub(super) async fn write(
     writes: &[Write],
 ) -> Result<Vec<Option<Saved>>, CatalogError> {
     if let Some(tx) = tx {
-        let (saved, flight) = plan(store, tx, writes, IfLocked::Wait).await?;
+        let (saved, flight) = plan(tx, writes, IfLocked::Wait).await?;
         // The stock often comes next, and would take the errors of deferred statements for its own.
         tx.postgres()?.send(flight).await?;
         return Ok(saved);
@@ -63,19 +63,18 @@ async fn write_and_commit(
     writes: &[Write],
 ) -> Result<Vec<Option<Saved>>, CatalogError> {
     let mut tx = store.begin_with_reads().await?;
-    let saved = write_deferred(store, &mut tx, writes, IfLocked::Wait).await?;
+    let saved = write_deferred(&mut tx, writes, IfLocked::Wait).await?;
     tx.commit().await?;
     Ok(saved)
 }
 
 /// Takes the locks now, and lets the writes travel with the commit.
 pub(super) async fn write_deferred(
-    store: &Store,
     tx: &mut Tx,
     writes: &[Write],
     if_locked: IfLocked,
 ) -> Result<Vec<Option<Saved>>, CatalogError> {
-    let (saved, flight) = plan(store, tx, writes, if_locked).await?;
+    let (saved, flight) = plan(tx, writes, if_locked).await?;
     tx.postgres()?.defer(flight).await?;
     Ok(saved)
 }
@@ -100,7 +99,6 @@ struct Locked {
 
 /// Locks the products and checks the writes. Returns their results, and the flight that stores them.
 async fn plan(
-    store: &Store,
     tx: &mut Tx,
     writes: &[Write],
     if_locked: IfLocked,
@@ -108,7 +106,7 @@ async fn plan(
     let keys = category_keys(writes);
     let mut locked = lock(tx, writes, &keys, if_locked).await?;
     if let (None, Some(first)) = (&locked.currency, first_currency(writes)) {
-        let set = prices::FIRST_CURRENCY.query(store).bind(first.to_owned());
+        let set = prices::FIRST_CURRENCY.query().bind(first.to_owned());
         set.run_in(tx, |_| Ok(())).await?;
         // Another transaction may have been faster.
         locked = lock(tx, writes, &keys, if_locked).await?;
@@ -121,7 +119,7 @@ async fn plan(
     if usize::try_from(locked.known_categories) != Ok(keys.len()) {
         // A skipped write must not leave its categories behind.
         let keys = category_keys(batch.iter().map(|new| new.write));
-        categories::add(store, tx, &keys).await?;
+        categories::add(tx, &keys).await?;
     }
     let mut claims = Claims::default();
     claims.take_preferred(&mut batch, locked.owners)?;
@@ -174,7 +172,7 @@ fn lock_rows(writes: &[Write], categories: &[&str], if_locked: IfLocked) -> PgQu
         IfLocked::Wait => &[],
         IfLocked::Skip => &["skip"],
     };
-    let mut lock = query(LOCK.text(Dialect::Postgres, features))
+    let mut lock = query(LOCK.postgres(features).sql)
         .bind(of_each(writes, |write| write.id))
         .bind(writes.iter().any(Write::adds_product))
         .bind(categories)
@@ -187,7 +185,7 @@ fn lock_rows(writes: &[Write], categories: &[&str], if_locked: IfLocked) -> PgQu
 }
 
 fn find_owners([slugs, skus]: Lookup) -> PgQuery<Owner> {
-    query(owners::FIND.postgres())
+    query(owners::FIND.postgres(&[]).sql)
         .bind(slugs)
         .bind(skus)
         .named("product_owners")
@@ -212,14 +210,14 @@ fn statements(batch: &[Accepted<'_>], now: Timestamp) -> Flight {
     let removed: Vec<Uuid> = removed.map(|variant| variant.id).collect();
     let mut flight = Flight::new();
     if !replaced.is_empty() {
-        let leave = query(LEAVE_CATEGORIES.postgres()).bind(json(&replaced));
+        let leave = query(LEAVE_CATEGORIES.postgres(&[]).sql).bind(json(&replaced));
         flight.add(leave.named("product_leave_categories"));
     }
     if !rewritten.is_empty() {
         flight.add(write_products(&rewritten).map_err(lost_race));
     }
     if !removed.is_empty() {
-        let remove = query(REMOVE_VARIANTS.postgres()).bind(json(&removed));
+        let remove = query(REMOVE_VARIANTS.postgres(&[]).sql).bind(json(&removed));
         flight.add(remove.named("variant_delete"));
     }
     if batch.iter().any(|new| !new.write.variants.is_empty()) {
@@ -234,7 +232,7 @@ fn statements(batch: &[Accepted<'_>], now: Timestamp) -> Flight {
 }
 
 fn write_products(batch: &[&Accepted<'_>]) -> PgQuery {
-    let query = query(PRODUCTS.postgres())
+    let query = query(PRODUCTS.postgres(&[]).sql)
         .bind(of_each(batch, |new| new.write.id))
         .bind(of_each(batch, |new| new.write.version))
         .bind(of_each(batch, |new| new.saved.updated_at.to_datetime()))
@@ -261,7 +259,7 @@ fn write_variants(batch: &[Accepted<'_>], now: Timestamp) -> PgQuery {
     }
     let revised = batch.iter().filter(|new| !new.rewrites_product());
     let revised: Vec<Uuid> = revised.map(|new| new.write.id).collect();
-    let query = query(VARIANTS.postgres())
+    let query = query(VARIANTS.postgres(&[]).sql)
         .bind(of_each(&rows, |(_, variant)| variant.id))
         .bind(of_each(&rows, |(new, _)| new.write.id))
         .bind(of_each(&rows, |(new, _)| new.write.version))

@@ -7,7 +7,7 @@ use rusqlite::types::{ToSqlOutput, Value, ValueRef};
 use rusqlite::{Connection, params_from_iter};
 use stanchion_kernel::Timestamp;
 use stanchion_store::feed::append_sqlite;
-use stanchion_store::{Sqlite, Store, StoreError, Transaction as _, Tx};
+use stanchion_store::{Sqlite, Statement, Store, StoreError, Transaction as _, Tx};
 
 use super::claims::{Claims, Lookup};
 use super::{Accepted, accept, feed_entries, first_currency, results};
@@ -15,45 +15,46 @@ use crate::history::record;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
 use crate::row::{Column, PRODUCT_COLUMNS, VARIANT_COLUMNS, read_revision};
-use crate::sql::{Sql, json};
+use crate::sql::{json, statement};
 use crate::tree::category_keys;
 use crate::{CatalogError, Saved, Write, categories, prices, sort_key};
 
 const NAME: &str = "product_write";
 
-pub(crate) static REVISION: Sql = Sql::new(
+pub(crate) static REVISION: Statement = statement(
     NAME,
     "SELECT version, updated_at FROM stanchion_catalog.products WHERE id = $1",
 );
 // An upsert would be slower than these pairs, because SQLite then copies each page that it changes to a statement journal.
-static CREATE_PRODUCT: Sql = Sql::new(
+static CREATE_PRODUCT: Statement = statement(
     NAME,
     "INSERT INTO stanchion_catalog.products (
         id, version, created_at, updated_at, edited_version, edited_at, slug, name_key, listing, {product.columns})
     VALUES ($1, $2, $3, $3, $2, $3, $4, $5, $6, {product.parameters})",
 );
-static REPLACE_PRODUCT: Sql = Sql::new(
+static REPLACE_PRODUCT: Statement = statement(
     NAME,
     "UPDATE stanchion_catalog.products
     SET (version, updated_at, slug, name_key, listing, {product.columns}) = ($2, $3, $4, $5, $6, {product.parameters}),
         edited_version = iif($7, $2, edited_version), edited_at = iif($7, $3, edited_at), deleted_at = NULL
     WHERE id = $1",
 );
-static CREATE_VARIANT: Sql = Sql::new(
+static CREATE_VARIANT: Statement = statement(
     NAME,
     "INSERT INTO stanchion_catalog.variants (id, product_id, version, created_at, updated_at, currency, {variant.columns})
     VALUES ($1, $2, $3, $4, $4, $5, {variant.parameters})",
 );
-static REPLACE_VARIANT: Sql = Sql::new(
+static REPLACE_VARIANT: Statement = statement(
     NAME,
     "UPDATE stanchion_catalog.variants SET (version, updated_at, {variant.columns}) = ($3, $4, {variant.parameters}) WHERE id = $1",
 );
-static REVISE: Sql = Sql::new(
+static REVISE: Statement = statement(
     NAME,
     "UPDATE stanchion_catalog.products SET version = $2, updated_at = $3 WHERE id = $1",
 );
-static REMOVE_VARIANT: Sql = Sql::new(NAME, "DELETE FROM stanchion_catalog.variants WHERE id = $1");
-static JOIN_CATEGORY: Sql = Sql::new(
+static REMOVE_VARIANT: Statement =
+    statement(NAME, "DELETE FROM stanchion_catalog.variants WHERE id = $1");
+static JOIN_CATEGORY: Statement = statement(
     NAME,
     "INSERT OR IGNORE INTO stanchion_catalog.memberships (category, listing, product_id) VALUES ($1, $2, $3)",
 );
@@ -212,7 +213,7 @@ fn write_variants(connection: &Connection, new: &Accepted<'_>) -> Result<(), Sto
 /// Runs a statement whose `first` parameters are followed by one for each column.
 fn write_row<'a, T>(
     connection: &Connection,
-    statement: &Sql,
+    statement: &Statement,
     first: &[ValueRef<'a>],
     columns: &[Column<T>],
     fields: &'a T,

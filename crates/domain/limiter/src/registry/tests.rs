@@ -37,7 +37,7 @@ async fn every_statement_about_one_limit_is_served_by_an_index_on_sqlite() {
         .into_iter()
         .chain(DELETE)
     {
-        let plan = file.plan(&for_sqlite(sql));
+        let plan = file.plan(for_sqlite(sql));
         assert!(plan.contains("PRIMARY KEY"), "{sql}\n{plan}");
         assert!(!plan.contains("SCAN"), "{sql}\n{plan}");
     }
@@ -51,7 +51,7 @@ async fn every_statement_about_one_limit_is_served_by_an_index_on_postgres() {
     database.psql(FILL_POSTGRES).await;
     database.psql("VACUUM ANALYZE").await;
     for sql in [FIND, VERSION, DELETE_OVERRIDE].into_iter().chain(DELETE) {
-        let plan = database.plan(&for_postgres(sql), Plan::Generic).await;
+        let plan = database.plan(for_postgres(sql), Plan::Generic).await;
         assert!(plan.contains("_pkey"), "{sql}\n{plan}");
     }
 }

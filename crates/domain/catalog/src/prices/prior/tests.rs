@@ -55,7 +55,7 @@ fn prior_prices(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> PriorPr
         period,
     });
     let mut prices = PriorPrices::default();
-    prices.add(&variant, rows.collect());
+    prices.add(&variant, &rows.collect::<Vec<_>>());
     prices
 }
 

@@ -50,6 +50,12 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (switched(TAKE), "reservations_by_reference"),
         (LOCK_ROWS, "stock_pkey"),
         (STOCK_ROWS, "stock_pkey"),
+        (
+            super::read::ROWS_OF
+                .replace("{skus}", "SELECT $1::text")
+                .leak(),
+            "stock_pkey",
+        ),
         (PRESENT_SKUS, "former_skus_pkey"),
         (RESERVATIONS, "former_skus_pkey"),
         (LOCKED, "stock_pkey"),

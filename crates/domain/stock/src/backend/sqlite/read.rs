@@ -1,5 +1,4 @@
 use std::collections::BTreeSet;
-use std::sync::LazyLock;
 
 use rusqlite::{Connection, OptionalExtension as _, Row, ToSql, params};
 use stanchion_kernel::{Timestamp, Uuid};
@@ -92,14 +91,14 @@ pub(super) fn view(
     let histories = histories.collect::<Result<_, _>>()?;
     let mut all_locations = Vec::new();
     if batch.needs_locations(&rows) {
-        let mut statement = connection.prepare_cached(&query::for_sqlite(locations::LIST))?;
+        let mut statement = connection.prepare_cached(query::for_sqlite(locations::LIST))?;
         let stored =
             statement.query_and_then([], |row| locations::location(&query::Row::Sqlite(row)))?;
         all_locations = stored.collect::<Result<_, _>>()?;
     }
     let mut default_low_stock = None;
     if batch.needs_default_low_stock(&rows) {
-        let mut statement = connection.prepare_cached(&query::for_sqlite(threshold::VALUE))?;
+        let mut statement = connection.prepare_cached(query::for_sqlite(threshold::VALUE))?;
         default_low_stock = statement.query_row([], |row| row.get(0)).optional()?;
     }
     Ok(View {
@@ -233,10 +232,10 @@ fn follow_renames(
     connection: &Connection,
     mut found: Reservation,
 ) -> Result<Reservation, StoreError> {
-    static PRESENT: LazyLock<&str> = LazyLock::new(|| query::for_sqlite(former_skus::PRESENT));
+    let sql = query::for_sqlite(former_skus::PRESENT);
     let mut former = Vec::new();
     for line in found.renamable() {
-        let mut statement = connection.prepare_cached(&PRESENT)?;
+        let mut statement = connection.prepare_cached(sql)?;
         let names = statement.query_and_then([&line.sku], |row| {
             former_skus::former_sku(&query::Row::Sqlite(row))
         })?;

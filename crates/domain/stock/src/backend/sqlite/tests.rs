@@ -57,7 +57,7 @@ async fn every_statement_uses_an_index() {
         "{plan}"
     );
     for (sql, _) in SHARED {
-        let plan = file.plan(&for_sqlite(sql));
+        let plan = file.plan(for_sqlite(sql));
         assert!(
             !plan.replace("SCAN page", "").contains("SCAN") && !plan.contains("FOR ORDER BY"),
             "{sql}\n{plan}"

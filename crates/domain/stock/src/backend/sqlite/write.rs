@@ -69,9 +69,9 @@ pub(super) fn write(connection: &Connection, plan: &Plan) -> Result<(), StoreErr
     }
     for name in &plan.renamed {
         let added = (&name.sku, name.epoch, name.last_version);
-        connection.execute(&for_sqlite(former_skus::ADD), added)?;
+        connection.execute(for_sqlite(former_skus::ADD), added)?;
         let redirected = (&name.present_sku, name.present_epoch, &name.sku, name.epoch);
-        connection.execute(&for_sqlite(former_skus::REDIRECT), redirected)?;
+        connection.execute(for_sqlite(former_skus::REDIRECT), redirected)?;
     }
     append_sqlite(connection, plan.now, &plan.changes)
 }
