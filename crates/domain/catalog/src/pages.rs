@@ -15,7 +15,8 @@ use crate::{
 };
 
 /// Query for the SKUs of the products whose ids are in the array `$1`, as a subquery on PostgreSQL.
-pub const SKUS_OF_PRODUCTS: &str = "SELECT sku FROM stanchion_catalog.variants WHERE product_id = ANY ((SELECT $1::uuid[])::uuid[])";
+// The condition on `version` is always true. Without it, the plan for a small table reads all of an index that has both other columns.
+pub const SKUS_OF_PRODUCTS: &str = "SELECT sku FROM stanchion_catalog.variants WHERE product_id = ANY ((SELECT $1::uuid[])::uuid[]) AND version >= 0";
 
 /// Everything that the catalog contributes to a product's page.
 #[derive(Debug)]
