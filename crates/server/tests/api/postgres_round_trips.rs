@@ -270,7 +270,12 @@ async fn check_main_routes(mut shop: Shop) {
 
     let enqueue = |_| post("/v1/jobs", json!({"kind": "mail", "queue": "mail"}));
     shop.expect("enqueue a job", 2, enqueue).await;
-    let claim = |_| post("/v1/queues/mail/claim", json!({"worker": "test"}));
+    let claim = |_| {
+        post(
+            "/v1/queues/mail/claim",
+            json!({"worker": "test", "kinds": ["mail"]}),
+        )
+    };
     let claims = shop.expect("claim a job", 1, claim).await;
     let complete = |n: usize| {
         let job = &claims[n]["jobs"][0];
