@@ -129,7 +129,11 @@ impl LimitChange {
         by: Option<LimitRow>,
         is_fixed: bool,
     ) -> Result<(), RegistryError> {
-        let of_key = |sql| self.query("limit_set_override", sql).bind(key.to_owned());
+        let of_key = |sql| {
+            Query::new("limit_set_override", sql)
+                .bind(self.name.clone())
+                .bind(key.to_owned())
+        };
         let (query, error_if_unchanged) = match by {
             None => (of_key(DELETE_OVERRIDE), RegistryError::NotFound),
             Some(_) if self.current.is_none() && !is_fixed => return Err(RegistryError::NotFound),
