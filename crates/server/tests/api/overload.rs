@@ -168,7 +168,7 @@ async fn a_known_key_waits_for_no_query_and_is_revoked_without_the_feed() {
     let mut locks = Vec::new();
     for lock in ["LOCK stanchion_store.feed", "LOCK stanchion_web.keys"] {
         let mut tx = postgres.begin().await.unwrap();
-        tx.execute(lock).await.unwrap();
+        script(lock).execute(&mut tx).await.unwrap();
         locks.push(tx);
     }
     hold("the cache of keys expires", Duration::from_secs(1)).await;
@@ -178,7 +178,7 @@ async fn a_known_key_waits_for_no_query_and_is_revoked_without_the_feed() {
     assert!(status.is_client_error() && status != 401, "{status}");
     let mut keys = locks.pop().unwrap();
     let revoke = "UPDATE stanchion_web.keys SET revoked_at = now()";
-    keys.execute(revoke).await.unwrap();
+    script(revoke).execute(&mut keys).await.unwrap();
     keys.commit().await.unwrap();
     let is_rejected = || async { read().status().await == 401 };
     eventually("the key is rejected", Duration::from_secs(3), is_rejected).await;
