@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use stanchion_testkit::{Database, Exchange, PgBouncer, Postgres, PostgresOptions, PostgresProxy};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, World, id_of, product};
+use crate::world::{Fetch as _, Options, World, id_of, open, product};
 
 /// Requests before the measurement. PostgreSQL plans the first six executions on each connection, and a route uses up to four.
 const WARM_UP: usize = 30;
@@ -79,6 +79,8 @@ impl Shop {
         let mut url = database.url().to_owned();
         let mut pooler = None;
         if is_pooled {
+            // Migrations have to bypass the pooler.
+            open(&url).await;
             url = pooler
                 .insert(PgBouncer::start(&postgres, 4).await)
                 .url(&url);
@@ -227,7 +229,7 @@ async fn check_main_routes(mut shop: Shop) {
     let pages = shop
         .expect("a page with a sale", 2, |n| by_slug(n + 500))
         .await;
-    assert_eq!(pages[0]["variants"][0]["price"], 50, "{}", pages[0]);
+    assert_eq!(pages[0]["variants"][0]["price"]["amount"], 50);
     shop.expect("a variant", 1, |n| get(format!("/v1/variants/{}", id(n))))
         .await;
     let availability = |n| get(format!("/v1/availability?sku=S-{}&sku=S-9000", n + 8_000));
