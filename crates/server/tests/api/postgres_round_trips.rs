@@ -18,6 +18,8 @@ const MEASURED: usize = 20;
 /// A catalog that is large enough to give the planner a choice. Each product has one variant, with the same id.
 const FILL: &str = "
 INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, 'EUR');
+INSERT INTO stanchion_catalog.categories (key, name, slug, position, description, in_menu, created_at)
+VALUES ('lamps', 'Lamps', 'lamps', 0, '', true, now());
 INSERT INTO stanchion_catalog.products (id, slug, name, name_key, categories, status, listing, version, created_at, updated_at, edited_at)
 SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, 'lamp-' || n, 'Lamp', 'lamp', '[\"lamps\"]', 'active', 'active', 1,
     now(), now(), now()
