@@ -35,12 +35,15 @@ ANALYZE stanchion_catalog.products, stanchion_catalog.variants, stanchion_stock.
 const PLANNED: &str = r"
 SELECT regexp_replace(query, '\s+', ' ', 'g') FROM pg_stat_statements WHERE toplevel AND plans > :requests / 2";
 
-/// Parts of statements whose number depends on time: polls of the change feed and of the mitigations, notifications, and checks of
-/// connections.
-const BACKGROUND: [&str; 4] = [
-    "pg_current_snapshot",
-    "FROM stanchion_guard.entries",
+/// Parts of the statements of background tasks, whose number depends on time.
+const BACKGROUND: [&str; 5] = [
+    // The change feed, and the cache's search for the pages that a change affects.
+    "FROM stanchion_store.feed",
     "pg_notify",
+    "AS is_component",
+    // Mitigations.
+    "stanchion_guard.",
+    // Checks of connections.
     "transaction_read_only",
 ];
 
