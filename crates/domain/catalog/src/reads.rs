@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use rusqlite::Connection;
 use stanchion_kernel::Uuid;
-use stanchion_store::postgres::{Executor, PgRow, query};
+use stanchion_store::postgres::{Executor, Flight, PgRow, query};
 use stanchion_store::query::Row;
 use stanchion_store::{Backend, Statement, Store, StoreError, Transaction as _, Tx};
 
@@ -215,13 +215,27 @@ async fn in_chunks(
     }
 }
 
+/// Reads the first of these products, and further ones up to about `max_bytes`.
 async fn on_postgres(
     connection: &mut dyn Executor,
     ids: &[Uuid],
     max_bytes: usize,
 ) -> Result<Vec<Option<Product>>, StoreError> {
-    let query = query(PRODUCTS_POSTGRES.postgres(&[]).sql).bind(ids);
-    from_rows(query.fetch_all(connection).await?, ids.len(), max_bytes)
+    let starts_product = |row: &PgRow| matches!(row.try_get("nth"), Ok(1_i64));
+    let mut flight = Flight::new();
+    let products = flight.add(
+        query(PRODUCTS_POSTGRES.postgres(&[]).sql)
+            .bind(ids)
+            .truncate(max_bytes, starts_product),
+    );
+    let mut responses = connection.send(flight).await?;
+    let sent = responses.rows_affected(&products);
+    let rows = responses.all(products)?;
+    let count = match rows.last() {
+        Some(last) if sent > rows.len() as u64 => last.try_get::<i64, _>("place")? as usize,
+        _ => ids.len(),
+    };
+    from_rows(rows, count, max_bytes)
 }
 
 /// Converts the rows that [`PRODUCTS_POSTGRES`] has returned for `count` ids.

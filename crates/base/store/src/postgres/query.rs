@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::request::{Kind, Request};
+use super::request::{Kind, Request, SizeLimit};
 use super::{Decode, Executor, Flight, FromRow, Parameter, PgError, PgRow, Responses, Slot};
 use crate::StoreError;
 
@@ -83,6 +83,16 @@ impl<T> PgQuery<T> {
         request.signature.expected_rows = Some(request.signature.types.len());
         request.wrong_row_count = Some(error);
         query
+    }
+
+    /// Bounds the memory of a result. Once its rows exceed `max_bytes`, all further groups of rows are discarded as they arrive.
+    /// [`Responses::rows_affected`] still counts them. A transaction of sqlx keeps all rows.
+    pub fn truncate(mut self, max_bytes: usize, starts_group: fn(&PgRow) -> bool) -> Self {
+        self.request.size_limit = Some(SizeLimit {
+            max_bytes,
+            starts_group,
+        });
+        self
     }
 
     /// Replaces the statement's errors, for example a duplicate key with a conflict. This also applies if it fails in a later flight.

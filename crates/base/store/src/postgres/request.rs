@@ -19,6 +19,7 @@ pub(super) struct Request {
     pub(super) name: Option<&'static str>,
     pub(super) map_error: fn(StoreError) -> StoreError,
     pub(super) wrong_row_count: Option<fn() -> StoreError>,
+    pub(super) size_limit: Option<SizeLimit>,
     /// The reason why a value could not be encoded.
     invalid: Option<String>,
     bytes: BytesMut,
@@ -37,6 +38,12 @@ pub(super) enum Kind {
     Commit,
     Rollback,
     RollbackToSavepoint,
+}
+
+/// The arguments of [`PgQuery::truncate`](super::PgQuery::truncate).
+pub(super) struct SizeLimit {
+    pub(super) max_bytes: usize,
+    pub(super) starts_group: fn(&PgRow) -> bool,
 }
 
 /// The identity of a prepared statement.
@@ -66,6 +73,7 @@ impl Request {
             name: None,
             map_error: std::convert::identity,
             wrong_row_count: None,
+            size_limit: None,
             invalid: None,
             bytes: BytesMut::new(),
             values: Vec::new(),

@@ -74,7 +74,10 @@ impl PgTransaction {
     pub async fn commit_with(mut self, mut flight: Flight) -> Result<Responses, StoreError> {
         Box::pin(self.begin()).await?;
         flight.0.push(Request::new(Kind::Commit, "COMMIT").into());
-        let responses = self.send(flight).await.map_err(StoreError::of_commit)?;
+        let responses = self.send(flight).await;
+        // The server reports an error before it releases the locks, so a retry could find its own rows locked.
+        let _lost_connection = self.connection.drain().await;
+        let responses = responses.map_err(StoreError::of_commit)?;
         observe::committed();
         Ok(responses)
     }

@@ -17,8 +17,9 @@ use std::task::{Context, Poll, Waker};
 
 use foldhash::HashMap;
 use futures_util::future::BoxFuture;
-use futures_util::stream::{self, BoxStream};
+use futures_util::stream::{self, Stream};
 use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _};
+use tokio::sync::Mutex;
 use tokio_postgres::error::Severity;
 use tokio_postgres::types::Type;
 use tokio_postgres::{AsyncMessage, Client, Error, Statement};
@@ -56,7 +57,14 @@ enum TransactionState {
 struct Due {
     request: Arc<Request>,
     is_preparation: bool,
-    reply: BoxFuture<'static, Result<Reply, Error>>,
+    /// The mutex is never locked. It only makes transactions `Sync`.
+    reply: Mutex<BoxFuture<'static, Result<Reply, Error>>>,
+}
+
+impl Due {
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Result<Reply, Error>> {
+        self.reply.get_mut().poll_unpin(cx)
+    }
 }
 
 enum Reply {
@@ -64,10 +72,12 @@ enum Reply {
     Prepared(Statement),
 }
 
+type Messages = Box<dyn Stream<Item = Result<AsyncMessage, Error>> + Send + Sync + Unpin>;
+
 /// The part of the driver that reads and writes the socket.
 struct Driver {
     /// The error is the reason why the socket is closed.
-    messages: Result<BoxStream<'static, Result<AsyncMessage, Error>>, PgError>,
+    messages: Result<Messages, PgError>,
     has_warned: bool,
     notifications: VecDeque<String>,
 }
@@ -79,7 +89,9 @@ impl Wire {
         Ok(Self {
             client: Arc::new(client),
             driver: Driver {
-                messages: Ok(stream::poll_fn(move |cx| connection.poll_message(cx)).boxed()),
+                messages: Ok(Box::new(stream::poll_fn(move |cx| {
+                    connection.poll_message(cx)
+                }))),
                 has_warned: false,
                 notifications: VecDeque::new(),
             },
@@ -112,7 +124,9 @@ impl Wire {
         self.start(Due {
             request: Arc::clone(request),
             is_preparation: false,
-            reply: execute(Arc::clone(&self.client), Arc::clone(request), statement).boxed(),
+            reply: execute(Arc::clone(&self.client), Arc::clone(request), statement)
+                .boxed()
+                .into(),
         })?;
         if is_new {
             self.prepared.insert(request.signature.clone(), None);
@@ -120,7 +134,9 @@ impl Wire {
             self.start(Due {
                 request: Arc::clone(request),
                 is_preparation: true,
-                reply: prepare(Arc::clone(&self.client), Arc::clone(request)).boxed(),
+                reply: prepare(Arc::clone(&self.client), Arc::clone(request))
+                    .boxed()
+                    .into(),
             })?;
         }
         Ok(())
@@ -128,7 +144,7 @@ impl Wire {
 
     /// The first poll puts the messages into the driver's queue. It can finish only if they are invalid.
     fn start(&mut self, mut due: Due) -> Result<(), StoreError> {
-        if let Some(Err(error)) = (&mut due.reply).now_or_never() {
+        if let Poll::Ready(Err(error)) = due.poll(&mut Context::from_waker(Waker::noop())) {
             return Err(StoreError::Database(error.to_string()));
         }
         self.due.push_back(due);
@@ -154,7 +170,7 @@ impl Wire {
                 return Poll::Ready(None);
             };
             self.driver.poll(cx);
-            due.reply.poll_unpin(cx).map(Some)
+            due.poll(cx).map(Some)
         })
         .await;
         let (Some(reply), Some(due)) = (reply, self.due.pop_front()) else {
@@ -288,7 +304,7 @@ impl Wire {
         self.start(Due {
             request,
             is_preparation: false,
-            reply: reply.boxed(),
+            reply: reply.boxed().into(),
         })?;
         self.receive().await
     }
@@ -371,8 +387,18 @@ async fn execute(
         }
     };
     let mut rows = pin!(rows);
+    let mut bytes = 0;
+    let mut is_full = false;
     while let Some(row) = rows.try_next().await? {
-        response.rows.push(PgRow(Source::Own(row)));
+        let size = row.raw_size_bytes();
+        let row = PgRow(Source::Own(row));
+        if let Some(limit) = &request.size_limit {
+            is_full |= bytes > limit.max_bytes && (limit.starts_group)(&row);
+        }
+        if !is_full {
+            bytes += size;
+            response.rows.push(row);
+        }
     }
     response.rows_affected = rows.rows_affected().unwrap_or_default();
     Ok(Reply::Response(response))

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use stanchion_store::postgres::query;
+use stanchion_store::postgres::{query, query_scalar};
 use stanchion_store::{Store, StoreConfig, StoreError, Tx, TxKind};
 use stanchion_testkit::{
     Certificate, Database, Postgres, PostgresOptions, Proxy, assert_matches, eventually,
@@ -391,4 +391,24 @@ async fn open_connections_are_used_while_the_server_rejects_new_ones() {
     drop(held);
     let begun = || async { postgres.begin().await.is_ok() };
     eventually("a free connection is used", limit, begun).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_truncated_result_ends_with_a_whole_group() {
+    let (store, _guard) = postgres().await;
+    for (max_bytes, kept) in [(0, 3), (3_500, 6), (usize::MAX, 100)] {
+        let numbers =
+            query_scalar::<i32>("SELECT n, repeat('x', 1000) FROM generate_series(0, 99) AS n")
+                .truncate(max_bytes, |row| row.try_get::<i32, _>(0).unwrap() % 3 == 0)
+                .fetch_all(backend(&store).pool())
+                .await;
+        assert_eq!(numbers.unwrap(), (0..kept).collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn a_transaction_can_be_borrowed_across_threads() {
+    fn assert_sync<T: Send + Sync>() {}
+    assert_sync::<Tx>();
 }
