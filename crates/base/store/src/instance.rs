@@ -100,6 +100,7 @@ async fn renew_postgres(
     let renew = query_scalar(RENEW_POSTGRES).bind(instance).bind(new);
     let was_copied: Option<bool> = renew.fetch_optional(&mut tx).await?;
     if was_copied == Some(true) {
+        tx.remove_timeout();
         script(CLEAR_FEED).execute(&mut tx).await?;
     }
     tx.commit().await?;

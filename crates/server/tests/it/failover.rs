@@ -300,8 +300,9 @@ async fn the_summary_of_a_stream_waits_for_the_standby(shop: Shop) {
     let clients = async {
         end.cancel();
         for response in responses {
-            let text = response.text().await.unwrap();
-            let last: Value = serde_json::from_str(text.lines().last().unwrap()).unwrap();
+            let text = response.text().await.expect("a valid value");
+            let last: Value = serde_json::from_str(text.lines().last().expect("a valid value"))
+                .expect("a valid value");
             assert_eq!(last["error"]["status"], 503, "{last}");
         }
     };

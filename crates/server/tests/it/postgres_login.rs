@@ -60,7 +60,7 @@ async fn the_login_comes_from_the_url_then_the_variables_then_the_password_file(
         format!("hunter\nother:*:*:*:wrong\nlocalhost:{port}:catalog:shop:hunter\\:2\n"),
     );
     let set_mode = |mode| {
-        fs::set_permissions(site.path().join(".pgpass"), Permissions::from_mode(mode)).unwrap()
+        fs::set_permissions(site.path().join(".pgpass"), Permissions::from_mode(mode)).unwrap();
     };
     set_mode(0o644);
     assert_contains(&fail(migrate("postgres://")).await, rejected);

@@ -27,7 +27,7 @@ impl PgRow {
     ///
     /// # Errors
     /// [`StoreError::Corrupt`] if the value does not fit `T`, [`StoreError::Database`] if there is no such column.
-    pub fn try_get<'a, T: Decode<'a>, C: ColumnIndex>(
+    pub fn try_get<'a, T: Decode<'a>, C: ColumnIndex + Copy>(
         &'a self,
         column: C,
     ) -> Result<T, StoreError> {

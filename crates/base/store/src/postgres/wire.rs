@@ -85,12 +85,14 @@ struct Driver {
 impl Wire {
     pub(super) async fn connect(options: &Options, tls: MakeRustlsConnect) -> Result<Self, Error> {
         let connect = options.config.connect(tls);
-        let (client, mut connection) = connect.boxed().await?;
+        let (client, connection) = connect.boxed().await?;
+        // As in `Due`, the mutex is never locked.
+        let mut connection = Mutex::new(connection);
         Ok(Self {
             client: Arc::new(client),
             driver: Driver {
                 messages: Ok(Box::new(stream::poll_fn(move |cx| {
-                    connection.poll_message(cx)
+                    connection.get_mut().poll_message(cx)
                 }))),
                 has_warned: false,
                 notifications: VecDeque::new(),
