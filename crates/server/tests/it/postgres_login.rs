@@ -51,8 +51,8 @@ async fn the_login_comes_from_the_url_then_the_variables_then_the_password_file(
             .env("PGDATABASE", "catalog")
     };
     let rejected = "password authentication failed";
-    assert_contains(&fail(migrate("postgres://")).await, rejected);
-    succeed(migrate("postgres://").env("PGPASSWORD", "hunter:2")).await;
+    assert_contains(&fail(migrate("postgres:///")).await, rejected);
+    succeed(migrate("postgres:///").env("PGPASSWORD", "hunter:2")).await;
     succeed(migrate("postgres://shop:hunter%3A2@localhost").env("PGPASSWORD", "wrong")).await;
 
     site.write(
@@ -63,22 +63,22 @@ async fn the_login_comes_from_the_url_then_the_variables_then_the_password_file(
         fs::set_permissions(site.path().join(".pgpass"), Permissions::from_mode(mode)).unwrap();
     };
     set_mode(0o644);
-    assert_contains(&fail(migrate("postgres://")).await, rejected);
+    assert_contains(&fail(migrate("postgres:///")).await, rejected);
     set_mode(0o600);
-    succeed(migrate("postgres://")).await;
+    succeed(migrate("postgres:///")).await;
     succeed(migrate("postgres://%2Ftmp")).await;
     succeed(
-        migrate("postgres://")
+        migrate("postgres:///")
             .env("HOME", "/")
             .env("PGPASSFILE", ".pgpass"),
     )
     .await;
-    let complaint = fail(migrate("postgres://").env("PGPASSWORD", "hunter3")).await;
+    let complaint = fail(migrate("postgres:///").env("PGPASSWORD", "hunter3")).await;
     assert_contains(&complaint, rejected);
     assert_lacks(&complaint, "hunter");
 
     let with_options =
-        migrate("postgres://?options=-cwork_mem%3D8MB").env("PGOPTIONS", "-c no_such_setting=1");
+        migrate("postgres:///?options=-cwork_mem%3D8MB").env("PGOPTIONS", "-c no_such_setting=1");
     assert_contains(&fail(with_options).await, "no_such_setting");
 }
 
