@@ -18,6 +18,9 @@ pub(super) const WRONG_ROW_COUNT: &str = "stanchion expected another number of r
 pub struct PgError {
     pub(super) error: StoreError,
     pub(super) cause: Cause,
+    /// A fault with the server's message. It is reported only by the conversion to a [`StoreError`], because a caller may expect it, as
+    /// for `LISTEN` on a standby.
+    pub(super) fault: Option<Box<(Fault, String)>>,
 }
 
 /// The causes that need a treatment of their own.
@@ -37,6 +40,7 @@ impl PgError {
         Self {
             error: StoreError::Unavailable(reason.into()),
             cause: Cause::Lost,
+            fault: None,
         }
     }
 
@@ -50,7 +54,10 @@ impl PgError {
 
     /// Returns the same error for a caller whose statements were never sent.
     pub(super) fn unsent(self) -> Self {
-        self.error.into()
+        Self {
+            cause: Cause::Other,
+            ..self
+        }
     }
 
     /// The driver's own text is only a category, such as "db error". The reason is in its source.
@@ -98,11 +105,20 @@ impl PgError {
             "42501" => Cause::MissingPrivilege,
             _ => Cause::Other,
         };
+        let mut fault = None;
+        let note = |kind| {
+            fault = Some(Box::new((kind, message.to_owned())));
+            message.to_owned()
+        };
         let error = match cause {
             Cause::OutdatedStatement => StoreError::Conflict(message.to_owned()),
-            _ => by_code(code, message, routine),
+            _ => by_code(code, message, routine, note),
         };
-        Self { error, cause }
+        Self {
+            error,
+            cause,
+            fault,
+        }
     }
 }
 
@@ -111,12 +127,16 @@ impl From<StoreError> for PgError {
         Self {
             error,
             cause: Cause::Other,
+            fault: None,
         }
     }
 }
 
 impl From<PgError> for StoreError {
     fn from(failure: PgError) -> Self {
+        if let Some((fault, message)) = failure.fault.as_deref() {
+            fault.report(message);
+        }
         failure.error
     }
 }
@@ -124,7 +144,7 @@ impl From<PgError> for StoreError {
 impl StoreError {
     /// Like `From`, for a commit or a statement with its own transaction. If the connection is lost, the outcome is unknown.
     pub fn of_commit(failure: PgError) -> Self {
-        match (failure.cause, failure.error) {
+        match (failure.cause, Self::from(failure)) {
             (Cause::Lost, Self::Unavailable(reason)) => Self::CommitUnknown(reason),
             (Cause::Lost, error) => Self::CommitUnknown(error.to_string()),
             (_, error) => error,
@@ -132,27 +152,32 @@ impl StoreError {
     }
 }
 
-/// Maps the error codes of PostgreSQL (appendix A of its manual).
-fn by_code(code: &str, message: &str, routine: Option<&str>) -> StoreError {
+/// Maps the error codes of PostgreSQL (appendix A of its manual). `note` records a fault, and returns its text.
+fn by_code(
+    code: &str,
+    message: &str,
+    routine: Option<&str>,
+    note: impl FnOnce(Fault) -> String,
+) -> StoreError {
     match code {
         "40001" | "40P01" => StoreError::Conflict(message.to_owned()),
         "23505" => StoreError::Duplicate(message.to_owned()),
         "55P03" => StoreError::Busy(LOCK_TIMED_OUT),
         "57014" => StoreError::StatementTimeout,
-        "53100" => StoreError::Full(Fault::Full.report(&message)),
+        "53100" => StoreError::Full(note(Fault::Full)),
         // Quotas and file size limits do not have their own codes. The second routine exists since PostgreSQL 16.
         "XX000" if matches!(routine, Some("mdextend" | "mdzeroextend")) => {
-            StoreError::Full(Fault::Full.report(&message))
+            StoreError::Full(note(Fault::Full))
         }
         // PgBouncer has no code of its own for this error.
         "08P01" if message.starts_with("unsupported startup parameter") => {
             let advice = "for a pooler, set `database.pooler` to `transaction`";
             StoreError::Unavailable(format!("{message}; {advice}"))
         }
-        "XX001" | "XX002" => StoreError::Damaged(Fault::Damaged.report(&message)),
-        "58030" => StoreError::Unavailable(Fault::Disk.report(&message)),
+        "XX001" | "XX002" => StoreError::Damaged(note(Fault::Damaged)),
+        "58030" => StoreError::Unavailable(note(Fault::Disk)),
         "25006" => {
-            let reason = Fault::ReadOnly.report(&message);
+            let reason = note(Fault::ReadOnly);
             StoreError::ReadOnly(format!(
                 "{reason}; it is a standby, or `default_transaction_read_only` is set"
             ))
