@@ -1,4 +1,4 @@
--- Each global function sets wrk up for one journey. `variants` lists the id and the SKU of each variant on sale.
+-- Each global function sets wrk up for one journey. `variants` lists the id, the SKU and the product's slug of each variant on sale.
 local ffi = require("ffi")
 ffi.cdef("int getpid(void);")
 local run, sent = ffi.C.getpid(), 0
@@ -55,6 +55,10 @@ function order()
       if #paths > 0 then return with_key("POST", table.remove(paths), "") end
       return with_key("POST", "/v1/reservations", lines())
    end
+end
+
+function page()
+   request = function() return wrk.format("GET", "/v1/products/" .. variants[math.random(#variants)][3]) end
 end
 
 function availability()

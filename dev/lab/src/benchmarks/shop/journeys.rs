@@ -236,8 +236,8 @@ pub(super) fn script<'a>(
     function: &str,
 ) -> anyhow::Result<String> {
     let mut script = "local variants = {\n".to_owned();
-    for Variant { id, sku, .. } in variants {
-        writeln!(script, "{{'{id}', '{sku}'}},")?;
+    for Variant { id, sku, product } in variants {
+        writeln!(script, "{{'{id}', '{sku}', '{}'}},", product.slug)?;
     }
     write!(
         script,

@@ -1,30 +1,66 @@
-//! A TCP proxy that delays all bytes by a millisecond.
+//! A TCP proxy with a round trip of 2.5 ms.
 //!
 //! The testkit's proxy waits on tokio's timers, which round up to whole milliseconds and would about double this delay. Threads sleep
 //! more precisely.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
-use std::sync::mpsc;
+use std::sync::{OnceLock, mpsc};
 use std::thread;
 use std::time::Duration;
 
 use stanchion_kernel::Clock;
 
-const DELAY: Duration = Duration::from_millis(1);
+const ONE_WAY: Duration = Duration::from_micros(1250);
+const CALIBRATION_SAMPLES: usize = 501;
 const CHUNK_BYTES: usize = 64 * 1024;
 const QUEUED_CHUNKS: usize = 256;
 
 /// Starts a proxy in front of a loopback port, and returns its own port. It listens until the process ends.
 pub(super) fn start(target: u16) -> io::Result<u16> {
+    // Two releases can be compared only if their proxies have the same delay.
+    static DELAY: OnceLock<Duration> = OnceLock::new();
+    let delay = match DELAY.get() {
+        Some(delay) => *delay,
+        None => calibrate()?,
+    };
+    start_with(target, *DELAY.get_or_init(|| delay))
+}
+
+/// Finds the delay with which a byte takes [`ONE_WAY`]. Waking the threads takes time too, and that differs between machines.
+fn calibrate() -> io::Result<Duration> {
+    let (mut client, mut server) = connected_pair(ONE_WAY)?;
+    client.set_nodelay(true)?;
+    let clock = Clock::system();
+    let mut overheads = Vec::new();
+    for _ in 0..CALIBRATION_SAMPLES {
+        let due = clock.monotonic() + ONE_WAY;
+        client.write_all(&[0])?;
+        server.read_exact(&mut [0])?;
+        overheads.push(clock.monotonic().saturating_sub(due));
+    }
+    overheads.sort_unstable();
+    Ok(ONE_WAY.saturating_sub(overheads[CALIBRATION_SAMPLES / 2]))
+}
+
+/// Returns both ends of a connection through a new proxy.
+fn connected_pair(delay: Duration) -> io::Result<(TcpStream, TcpStream)> {
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let port = start_with(listener.local_addr()?.port(), delay)?;
+    let client = TcpStream::connect(("127.0.0.1", port))?;
+    let (server, _) = listener.accept()?;
+    Ok((client, server))
+}
+
+fn start_with(target: u16, delay: Duration) -> io::Result<u16> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let port = listener.local_addr()?.port();
     thread::spawn(move || -> io::Result<()> {
         loop {
             let (client, _) = listener.accept()?;
             let server = TcpStream::connect(("127.0.0.1", target))?;
-            forward(client.try_clone()?, server.try_clone()?)?;
-            forward(server, client)?;
+            forward(client.try_clone()?, server.try_clone()?, delay)?;
+            forward(server, client, delay)?;
         }
     });
     Ok(port)
@@ -32,7 +68,7 @@ pub(super) fn start(target: u16) -> io::Result<u16> {
 
 /// Reads and writes in separate threads, so that the delays of consecutive chunks overlap as they do on a wire.
 #[expect(clippy::disallowed_methods, reason = "the delay is the purpose")]
-fn forward(mut from: TcpStream, mut to: TcpStream) -> io::Result<()> {
+fn forward(mut from: TcpStream, mut to: TcpStream, delay: Duration) -> io::Result<()> {
     to.set_nodelay(true)?;
     let (sender, queue) = mpsc::sync_channel(QUEUED_CHUNKS);
     let clock = Clock::system();
@@ -40,7 +76,7 @@ fn forward(mut from: TcpStream, mut to: TcpStream) -> io::Result<()> {
     thread::spawn(move || {
         let mut buffer = vec![0; CHUNK_BYTES];
         while let Ok(length @ 1..) = from.read(&mut buffer) {
-            let due = reader_clock.monotonic() + DELAY;
+            let due = reader_clock.monotonic() + delay;
             if sender.send((due, buffer[..length].to_vec())).is_err() {
                 break;
             }
@@ -62,17 +98,14 @@ mod tests {
 
     #[test]
     fn both_directions_are_delayed_and_closed() {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = start(listener.local_addr().unwrap().port()).unwrap();
-        let client = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        let (server, _) = listener.accept().unwrap();
+        let (client, server) = connected_pair(ONE_WAY).unwrap();
         let clock = Clock::system();
         for (mut from, to) in [(&client, &server), (&server, &client)] {
             let sent = clock.monotonic();
             from.write_all(b"hello").unwrap();
             from.shutdown(Shutdown::Write).unwrap();
             assert_eq!(io::read_to_string(to).unwrap(), "hello");
-            assert!(clock.monotonic() >= sent + DELAY);
+            assert!(clock.monotonic() >= sent + ONE_WAY);
         }
     }
 }

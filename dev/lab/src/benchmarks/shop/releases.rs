@@ -39,7 +39,7 @@ pub(crate) struct Options {
     #[arg(long, default_value_t = 1)]
     seconds: u32,
     /// Measures only the cases whose names contain one of these strings: `network/{checkout,day,cart,bestsellers}`,
-    /// `pooler/{checkout,cart}` and `{loopback,sqlite}/{availability,cart,order,reprice,create}`.
+    /// `pooler/{checkout,cart}` and `{loopback,sqlite}/{availability,cart,order,reprice,create,page}`.
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// Directory for the results.
@@ -66,6 +66,7 @@ enum Case {
     Order,
     Reprice,
     Create,
+    Page,
 }
 
 impl Setup {
@@ -80,12 +81,12 @@ impl Setup {
 
     /// Lists the selected cases, each with the multiple of the previous release's speed that it should reach.
     fn cases(self, only: &[String]) -> Vec<(Case, f64)> {
-        use Case::{Availability, Bestsellers, Cart, Checkout, Create, Day, Order, Reprice};
+        use Case::{Availability, Bestsellers, Cart, Checkout, Create, Day, Order, Page, Reprice};
         let mut cases = match self {
-            // The bestsellers come last, because they add servers.
+            // Bestsellers and pages come last, because they change the servers.
             Self::Network => vec![(Checkout, 2.0), (Day, 2.5), (Cart, 1.3), (Bestsellers, 1.3)],
             Self::Pooler => vec![(Checkout, 4.0), (Cart, 1.3)],
-            Self::Loopback | Self::Sqlite => [Availability, Cart, Order, Reprice, Create]
+            Self::Loopback | Self::Sqlite => [Availability, Cart, Order, Reprice, Create, Page]
                 .map(|case| (case, 1.0))
                 .into(),
         };
@@ -120,6 +121,7 @@ impl Case {
             Self::Order => journey("order", "reserve, confirm, fulfill"),
             Self::Reprice => journey("reprice", "change a price"),
             Self::Create => journey("create", "create a product"),
+            Self::Page => journey("page", "a product page without the cache"),
         })
     }
 
@@ -232,6 +234,11 @@ async fn compare(
         for (shop, link) in shops.iter_mut().zip(&links) {
             while case == Case::Bestsellers && shop.servers.len() < 3 {
                 shop.add_server(&link.url, &[]).await?;
+            }
+            if case == Case::Page {
+                shop.stop_servers().await;
+                shop.add_server(&link.url, &[("STANCHION_CACHE__L1_BYTES", "0")])
+                    .await?;
             }
             let _warm_up = network::load_all(shop, &shop.servers, &traffic, 1)?;
         }
