@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use deadpool::managed::PoolError;
-use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, select_ok};
+use futures_util::future::{BoxFuture, join_all, select_ok};
 use stanchion_kernel::Clock;
 use stanchion_kernel::breaker::BreakerConfig;
 use stanchion_kernel::calls::{self, CallKind};
@@ -134,7 +133,11 @@ impl Pool {
     }
 
     pub(super) async fn acquire(&self) -> Result<Connection, PgError> {
-        let wire = self.wait(self.free_connection(), !self.is_pooled()).await;
+        let take = match self.reserved {
+            Some(_) => Box::pin(self.own_or_shared()),
+            None => self.take_from(&self.shared.connections),
+        };
+        let wire = self.wait(take, !self.is_pooled()).await;
         Ok(Connection {
             wire: wire.map_err(PgError::unsent)?,
             pool: self.clone(),
@@ -165,29 +168,41 @@ impl Pool {
         }
     }
 
-    /// Takes the own connection, or a shared one while that is busy.
-    fn free_connection(&self) -> BoxFuture<'_, Result<Lease, PgError>> {
+    /// Takes the own connection, or a shared one while that is busy, is being opened, or is being checked after a pause.
+    async fn own_or_shared(&self) -> Result<Lease, PgError> {
         let shared = &self.shared.connections;
-        let (first, second) = match self.reserved {
-            None => return self.take_from(shared),
-            Some(_) if has_spare(self.own()) => (self.own(), shared),
-            Some(_) => (shared, self.own()),
+        let (first, second) = if has_spare(self.own()) {
+            (self.own(), shared)
+        } else {
+            (shared, self.own())
         };
-        // Waiting for both at once would abort the attempts of the slower one to connect.
         let prefers_first = has_spare(first);
-        let second = async move {
-            if prefers_first {
-                tokio::time::sleep(LONG_WAIT).await;
+        let mut from_first = self.take_from(first);
+        if prefers_first {
+            let head_start = if second.status().available > 0 {
+                Duration::ZERO
+            } else {
+                LONG_WAIT
+            };
+            match tokio::time::timeout(head_start, &mut from_first).await {
+                Ok(Ok(lease)) => return Ok(lease),
+                Ok(Err(_)) => return self.take_from(second).await,
+                Err(_elapsed) => {}
             }
-            self.take_from(second).await
-        };
-        let either = select_ok([self.take_from(first), second.boxed()]);
-        either.map(|taken| Ok(taken?.0)).boxed()
+        }
+        let (lease, slower) = select_ok([from_first, self.take_from(second)]).await?;
+        // Dropping the slower attempt would close its connection. With a distant server, each caller would then open one in vain.
+        if prefers_first {
+            tokio::spawn(join_all(slower));
+        }
+        Ok(lease)
     }
 
-    fn take_from<'a>(&'a self, pool: &'a Connections) -> BoxFuture<'a, Result<Lease, PgError>> {
+    fn take_from(&self, pool: &Connections) -> BoxFuture<'static, Result<Lease, PgError>> {
+        let pool = pool.clone();
+        let timeout = self.shared.acquire_timeout;
         Box::pin(async move {
-            match tokio::time::timeout(self.shared.acquire_timeout, pool.get()).await {
+            match tokio::time::timeout(timeout, pool.get()).await {
                 Ok(Ok(lease)) => Ok(lease),
                 Ok(Err(PoolError::Backend(failure))) => Err(failure),
                 _ => Err(EXHAUSTED.into()),

@@ -1,9 +1,9 @@
 use std::time::Duration;
 
 use stanchion_store::postgres::{query, query_scalar};
-use stanchion_store::{Store, StoreConfig, StoreError, Tx, TxKind};
+use stanchion_store::{Reserved, Store, StoreConfig, StoreError, Tx, TxKind};
 use stanchion_testkit::{
-    Certificate, Database, Postgres, PostgresOptions, Proxy, assert_matches, eventually,
+    Certificate, Database, Postgres, PostgresOptions, Proxy, assert_matches, eventually, hold,
 };
 
 use crate::databases::{Guard, backend, migrated, open, postgres};
@@ -411,4 +411,41 @@ async fn a_truncated_result_ends_with_a_whole_group() {
 fn a_transaction_can_be_borrowed_across_threads() {
     fn assert_sync<T: Send + Sync>() {}
     assert_sync::<Tx>();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_reserved_connection_to_a_distant_server_is_opened_once_and_survives_a_pause() {
+    let server = Postgres::shared().await;
+    let database = server.empty_database().await;
+    let port = server.port();
+    let proxy = Proxy::start(("127.0.0.1", port));
+    let proxied = format!(":{}/", proxy.addr().port());
+    let config = StoreConfig {
+        acquire_timeout: Duration::from_mins(1),
+        ..StoreConfig::new(database.url().replace(&format!(":{port}/"), &proxied))
+    };
+    let store = open(config).await;
+    let shared = backend(&store);
+    let sales = shared.reserved(Reserved::Sales);
+    proxy.delay(Duration::from_millis(100));
+    let own_process = async || {
+        // A shared connection is ready long before the reserved one has been opened or checked.
+        drop(tokio::try_join!(shared.acquire(), shared.acquire()).unwrap());
+        drop(sales.acquire().await.unwrap());
+        let is_ready = || async { sales.pool().num_idle() == 1 };
+        eventually(
+            "the reserved connection is ready",
+            Duration::from_secs(20),
+            is_ready,
+        )
+        .await;
+        query_scalar::<i32>("SELECT pg_backend_pid()")
+            .fetch_one(sales.pool())
+            .await
+            .unwrap()
+    };
+    let first = own_process().await;
+    hold("the pause", Duration::from_secs(2)).await;
+    assert_eq!(own_process().await, first);
 }
