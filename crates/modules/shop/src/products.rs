@@ -404,8 +404,12 @@ impl Products {
 
     /// Like [`Products::begin`], for a transaction that starts with a lock, which saves a round trip.
     pub(crate) async fn begin_with_reads(&self) -> Result<Tx, StoreError> {
-        self.within_deadline(self.shared.host.store.begin_with_reads())
-            .await
+        let store = &self.shared.host.store;
+        // Behind a pooler it is `BEGIN` that waits for a connection, so it has to be within the deadline.
+        if store.config().pooler {
+            return self.begin().await;
+        }
+        self.within_deadline(store.begin_with_reads()).await
     }
 
     async fn within_deadline(

@@ -1,16 +1,19 @@
-//! Writes that wait for rows of another client leave connections for reads.
+//! Writes that wait for another client leave connections for reads, and give up in time.
 
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use reqwest::{Method, StatusCode};
 use serde_json::json;
+use sqlx::{Connection as _, Executor as _, PgConnection};
 use stanchion_catalog::Catalog;
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_testkit::{Postgres, eventually};
+use stanchion_shop::Sales;
+use stanchion_stock::{Adjust, Count};
+use stanchion_testkit::{PgBouncer, Postgres, assert_contains, eventually, within};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, World, open};
+use crate::world::{Fetch as _, Options, SOON, Timeouts, World, open};
 
 /// More than the connections of the server.
 const WRITES: usize = 20;
@@ -47,4 +50,61 @@ async fn products_can_be_read_while_writes_wait_for_locked_rows() {
     for changed in changes {
         assert_eq!(changed.await.unwrap().status(), StatusCode::OK);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and PgBouncer"]
+async fn a_stock_change_keeps_its_deadline_while_the_pooler_has_no_server() {
+    let postgres = Postgres::shared().await;
+    let database = postgres.empty_database().await;
+    // Migrations have to bypass the pooler.
+    open(database.url()).await;
+    let pooler = PgBouncer::start(postgres, 1).await;
+    let url = pooler.url(database.url());
+    let options = Options {
+        settings: "[stock]\ndeadline_ms = 500",
+        database: Some(|config| {
+            config.pooler = true;
+            config.acquire_timeout = Duration::from_mins(1);
+        }),
+        ..Options::with_timeouts(Timeouts::Default)
+    };
+    let world = World::over(&url, options).await;
+    let sales = Sales::new(world.products.clone());
+    let _takes_the_only_server = world.store.begin().await.unwrap();
+
+    let adjusted = within("the adjustment", SOON, sales.adjust(Adjust::new("A", 1))).await;
+    let count = Count {
+        sku: "A".to_owned(),
+        ..Count::default()
+    };
+    let counted = within("the count", SOON, sales.count(&[count])).await;
+    for error in [adjusted.unwrap_err(), counted.unwrap_err()] {
+        assert_contains(&format!("{error:?}"), "timed out waiting for other changes");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_job_with_an_idempotency_key_waits_for_the_lock_timeout_only_once() {
+    const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+    let database = Postgres::shared().await.empty_database().await;
+    let options = Options {
+        database: Some(|config| config.lock_timeout = LOCK_TIMEOUT),
+        ..Options::default()
+    };
+    let world = World::over(database.url(), options).await;
+    let key = world.key(&[Scope::JobsEnqueue]).await;
+    let mut other = PgConnection::connect(database.url()).await.unwrap();
+    other
+        .execute("BEGIN; LOCK stanchion_jobs.jobs IN SHARE MODE")
+        .await
+        .unwrap();
+
+    let request = world
+        .post_as(&key, "/v1/jobs")
+        .header("idempotency-key", "first")
+        .json(&json!({"kind": "mail", "queue": "mail"}));
+    let status = within("the response", 2 * LOCK_TIMEOUT, request.status()).await;
+    assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE);
 }

@@ -9,7 +9,7 @@ use axum::response::{IntoResponse as _, Response};
 use serde::Serialize;
 use stanchion_jobs::{Enqueued, JobId, JobsError, NewJob, Traceparent};
 use stanchion_store::idempotency::{self as keys, StoredResponse};
-use stanchion_store::{StoreError, Tx};
+use stanchion_store::{Backend, StoreError, Tx};
 use stanchion_web::auth::Caller;
 use stanchion_web::body::collect;
 use stanchion_web::describe::IdempotencyKey;
@@ -72,6 +72,7 @@ pub(crate) async fn enqueue_job(
     let job = new_job(&api, &caller, trace.as_deref(), Ok(input.value))?;
     if let Some(key) = &key
         && job.unique.is_none()
+        && matches!(api.host.store.backend(), Backend::Postgres(_))
         && let Some(response) = enqueue_unless_retry(&api, key, &job).await?
     {
         return idempotency::respond(KeyedResponse::First(response));
@@ -96,6 +97,8 @@ async fn enqueue_unless_retry(
     let responses = vec![(key.clone(), response.clone())];
     let mut tx = api.host.store.begin().await?;
     let write = async move {
+        // The second attempt waits for the whole lock timeout.
+        tx.shorten_lock_timeout().await?;
         keys::store_responses(&mut tx, responses, keep).await?;
         api.jobs
             .enqueue_all(Some(&mut tx), vec![job.clone()])
