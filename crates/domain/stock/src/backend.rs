@@ -7,6 +7,7 @@ pub(crate) mod sqlite;
 pub(crate) mod stored;
 
 use std::fmt;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::{Timestamp, Uuid};
@@ -64,6 +65,12 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     /// Whether two transactions can write different rows at the same time. A busy queue then decides two batches at once.
     fn has_concurrent_writers(&self) -> bool {
         false
+    }
+
+    /// Returns, once, how long the last decision has waited for its locks; `None` if no other server competes for its rows. The queue then
+    /// starts its next batch later, with more commands.
+    fn take_lock_wait(&self) -> Option<Duration> {
+        None
     }
 
     /// Reserves the single line of a batch with one conditional statement, if it is counted, has units only at the default location, and

@@ -6,6 +6,7 @@
 //! write the rows, reservations, movements and outcomes · append to the feed · COMMIT
 //! ```
 
+mod contention;
 pub mod flight;
 mod read;
 mod take;
@@ -13,6 +14,8 @@ mod take;
 mod tests;
 mod view;
 mod write;
+
+use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::{Timestamp, Uuid};
@@ -283,6 +286,10 @@ impl StockStore for PostgresLedger {
 
     fn has_concurrent_writers(&self) -> bool {
         true
+    }
+
+    fn take_lock_wait(&self) -> Option<Duration> {
+        self.views.contention.take_lock_wait()
     }
 
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError> {

@@ -5,6 +5,10 @@
 //!
 //! But a batch spends two round trips waiting for the network, and the database is idle meanwhile. So a busy queue starts a second batch
 //! with those commands that need none of the first one's rows. The commands of each SKU keep their order.
+//!
+//! Servers that sell the same bestsellers take turns at their rows. Say that a batch waits 15 ms for its locks. The carts that arrive
+//! meanwhile are too late for it, and need another turn. Had it started 11 ms later, it would have included most of them and ended at the
+//! same time. So a server that has waited for its turn pauses before its next batch.
 
 mod batch;
 #[cfg(test)]
@@ -29,6 +33,10 @@ use crate::{StockError, observe};
 
 /// Interval at which the commands that wait for a slow batch are checked for their deadlines.
 const LATE_CHECK: Duration = Duration::from_millis(100);
+/// The wait for locks that a pause leaves. Without it, the rows would be idle whenever another server's turn is shorter than its last one.
+const TARGET_LOCK_WAIT: Duration = Duration::from_millis(4);
+/// Longest pause between two batches.
+const MAX_PAUSE: Duration = Duration::from_millis(20);
 
 /// A command in a queue.
 #[derive(Debug)]
@@ -116,6 +124,7 @@ pub(crate) async fn run(
 
 /// Decides the batches of the queue until it is empty.
 async fn work(mut worker: Worker) {
+    let mut pause = Duration::ZERO;
     while let Some(batch) = worker.next() {
         let callers = batch.len();
         tokio::select! {
@@ -123,8 +132,28 @@ async fn work(mut worker: Worker) {
             () = worker.decide(batch) => {}
             () = reject_late(&worker.engine, &worker.queue) => {}
         }
+        let engine = &worker.engine;
+        pause = next_pause(
+            pause,
+            engine.backend.take_lock_wait(),
+            engine.config.deadline,
+        );
+        if !pause.is_zero() {
+            tokio::time::sleep(pause).await;
+        }
         worker.admit_callers(callers).await;
     }
+}
+
+/// Returns the pause with which the last batch would have waited [`TARGET_LOCK_WAIT`]. It takes only a small part of a command's deadline.
+fn next_pause(last_pause: Duration, lock_wait: Option<Duration>, deadline: Duration) -> Duration {
+    let Some(lock_wait) = lock_wait else {
+        return Duration::ZERO;
+    };
+    (last_pause + lock_wait)
+        .saturating_sub(TARGET_LOCK_WAIT)
+        .min(MAX_PAUSE)
+        .min(deadline / 10)
 }
 
 /// Rejects the commands whose deadline passes while the batch before them is decided, forever. A lost connection can delay a

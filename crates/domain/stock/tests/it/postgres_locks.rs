@@ -8,8 +8,8 @@ use sqlx::{Connection as _, Executor as _, PgConnection};
 use stanchion_kernel::Clock;
 use stanchion_stock::conformance::{config, over};
 use stanchion_stock::{
-    Count, Counted, Fulfill, Line, Lines, Location, Locations, Release, Reserve, StockConfig,
-    StockError, Strategy,
+    Adjust, Count, Counted, Fulfill, Line, Lines, Location, Locations, Release, Reserve,
+    StockConfig, StockError, Strategy,
 };
 use stanchion_testkit::{Database, assert_matches, eventually};
 
@@ -266,4 +266,34 @@ async fn a_switch_of_sellable_and_a_delivery_wait_for_each_other() {
     let (row, ()) = tokio::join!(stock.adjust(delivery("paris"), None), commit);
     let row = row.unwrap();
     assert_eq!((row.on_hand, row.on_hand_at("paris")), (0, 1));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn only_the_wait_for_a_competitor_is_reported_to_the_queue() {
+    const TURN: Duration = Duration::from_millis(50);
+    // This strategy has no queue, which would take the report before us.
+    let (subject, database) = databases::postgres(Strategy::Pessimistic).await;
+    let (store, competitor) =
+        databases::on_one_connection(database.url(), Strategy::Pessimistic).await;
+    let backend = subject.stock.backend();
+    receive(&subject.stock, "A", 10).await;
+    let mut tx = store.begin().await.unwrap();
+    competitor
+        .adjust(Adjust::new("A", 1), Some(&mut tx))
+        .await
+        .unwrap();
+    let end_turn = async {
+        let waiting = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+        let is_waiting = || async { database.psql(waiting).await.trim() == "1" };
+        eventually("the change waits", Duration::from_mins(1), is_waiting).await;
+        stanchion_testkit::hold("the competitor's turn", TURN).await;
+        tx.commit().await.unwrap();
+    };
+    tokio::join!(receive(&subject.stock, "A", 1), end_turn);
+    assert!(backend.take_lock_wait().unwrap() >= TURN);
+    assert_eq!(backend.take_lock_wait(), None);
+
+    receive(&subject.stock, "A", 1).await;
+    assert_eq!(backend.take_lock_wait(), None);
 }

@@ -10,6 +10,6 @@ WITH found AS (
     ORDER BY sku
     FOR NO KEY UPDATE
 )
-SELECT clock_timestamp(), found.*
+SELECT clock_timestamp(), found.*, statement_timestamp() AS asked_at
 FROM (VALUES (1)) AS always
 LEFT JOIN found ON true

@@ -11,6 +11,7 @@ use stanchion_store::StoreError;
 use stanchion_store::postgres::{Executor, Flight, PgQuery, Responses, query, query_scalar};
 use stanchion_store::query::Row;
 
+use super::contention::Contention;
 use super::read;
 use crate::command::Batch;
 use crate::decide::View;
@@ -27,6 +28,7 @@ pub(super) struct ViewReader {
     uncounted: Option<String>,
     /// Whether a batch has needed the locations. A shop with one warehouse never reads them.
     uses_locations: AtomicBool,
+    pub(super) contention: Contention,
 }
 
 impl ViewReader {
@@ -34,6 +36,7 @@ impl ViewReader {
         Self {
             uncounted: uncounted.map(|query| UNCOUNTED.replace("{uncounted}", query)),
             uses_locations: AtomicBool::new(false),
+            contention: Contention::default(),
         }
     }
 
@@ -108,6 +111,10 @@ impl ViewReader {
             None => Vec::new(),
         };
         view.now = found.last().map_or(view.now, |last| last.read_at);
+        if lock && let Some(row) = rows.first() {
+            let asked_at = Timestamp::from_datetime(row.try_get("asked_at")?);
+            self.contention.record(asked_at, &view);
+        }
         view.reservations = read::with_present_skus(executor, found).await?;
         if let Some(requests) = requests {
             view.known = read::outcomes(executor, responses.all(requests)?).await?;

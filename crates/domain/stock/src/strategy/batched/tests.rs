@@ -55,3 +55,20 @@ async fn waiting_callers_get_an_error_if_the_worker_ends_early() {
     assert!(answered.await.is_err());
     assert!(matches!(offer(&queue).0, Offer::Start));
 }
+
+#[test]
+fn a_pause_follows_the_wait_for_locks_within_its_bounds() {
+    let ms = Duration::from_millis;
+    for (last_pause, lock_wait, deadline, expected) in [
+        (0, Some(3), 2_000, 0),
+        (0, Some(15), 2_000, 11),
+        (11, Some(4), 2_000, 11),
+        (11, Some(0), 2_000, 7),
+        (11, None, 2_000, 0),
+        (11, Some(90), 2_000, 20),
+        (11, Some(90), 10, 1),
+    ] {
+        let pause = next_pause(ms(last_pause), lock_wait.map(ms), ms(deadline));
+        assert_eq!(pause, ms(expected), "after {last_pause} and {lock_wait:?}");
+    }
+}
