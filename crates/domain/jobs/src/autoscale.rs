@@ -9,11 +9,13 @@
 //!   and a demand that varies around an integer does not start and stop the same worker again and again.
 //! * **Running jobs keep their workers.** Long jobs add nothing to the demand once all of them run, but stopping their workers
 //!   would interrupt them.
+//! * **A queue with a rate** needs no more than `rate·S`, however long its backlog is. Further workers would wait for tokens.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use crate::load::Load;
+use crate::load::{Load, QueueLoads};
+use crate::model::QueueName;
 
 /// Settings of an [`Autoscaler`].
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -57,6 +59,8 @@ pub struct Autoscaler {
     rules: Rules,
     measured_at: Option<Duration>,
     arrivals: ArrivalRate,
+    /// Arrivals of the queues with a rate, which are not part of `arrivals`.
+    rated_arrivals: BTreeMap<QueueName, ArrivalRate>,
     service: RunTime,
     /// Recent lower bounds with their times. An entry is removed when a later bound is as high.
     lower_bounds: VecDeque<(Duration, u32)>,
@@ -147,6 +151,7 @@ impl Autoscaler {
             },
             measured_at: None,
             arrivals: ArrivalRate::default(),
+            rated_arrivals: BTreeMap::new(),
             service: RunTime {
                 total_s: rules.assumed_service.as_secs_f64() * ASSUMED_JOBS,
                 jobs: ASSUMED_JOBS,
@@ -172,6 +177,38 @@ impl Autoscaler {
     /// Adds the load since the previous measurement and returns the number of workers. `at` is monotonic; a measurement that is
     /// older than the previous one is ignored.
     pub fn observe(&mut self, at: Duration, load: &Load) -> u32 {
+        self.observe_with(at, load, 0.0)
+    }
+
+    /// Like [`Autoscaler::observe`], for these queues of a measurement or for all, and with regard to their rates.
+    pub fn observe_queues(&mut self, loads: &QueueLoads, queues: Option<&[QueueName]>) -> u32 {
+        let mut load = queues.map_or_else(|| loads.all(), |queues| loads.of(queues));
+        let over = loads
+            .at
+            .saturating_sub(self.measured_at.unwrap_or(loads.at));
+        self.rated_arrivals
+            .retain(|queue, _| loads.rates.contains_key(queue));
+        let mut rated_per_s = 0.0;
+        for (queue, rate) in &loads.rates {
+            if queues.is_some_and(|queues| !queues.contains(queue)) {
+                continue;
+            }
+            let own = loads.queues.get(queue).copied().unwrap_or_default();
+            load.arrived -= own.arrived;
+            load.backlog -= own.backlog;
+            let arrivals = self.rated_arrivals.entry(queue.clone()).or_default();
+            if !over.is_zero() {
+                arrivals.add(own.arrived, over, self.rules.smoothing);
+            }
+            // The demand for jobs of one second is the number of jobs per second.
+            let wanted_per_s = need(arrivals.per_s, 1.0, own.backlog, self.rules.drain);
+            rated_per_s += wanted_per_s.min(rate.per_second());
+        }
+        self.observe_with(loads.at, &load, rated_per_s)
+    }
+
+    /// `rated_per_s` is the number of jobs that queues with a rate start per second. `load` lacks their arrivals and their backlog.
+    fn observe_with(&mut self, at: Duration, load: &Load, rated_per_s: f64) -> u32 {
         let previous = *self.measured_at.get_or_insert(at);
         let Some(over) = at.checked_sub(previous) else {
             return self.workers;
@@ -182,7 +219,7 @@ impl Autoscaler {
             self.arrivals.add(load.arrived, over, smoothing);
         }
         self.service.add(load, over, smoothing * SERVICE_SMOOTHING);
-        let per_s = self.arrivals.per_s;
+        let per_s = self.arrivals.per_s + rated_per_s;
         let service_s = self.service.mean_s();
         self.need = need(per_s, service_s, load.backlog, self.rules.drain);
         let bound = self.workers_for(self.need * (1.0 + self.rules.headroom));

@@ -1,5 +1,6 @@
 //! The interface to stored jobs, [`JobStore`], and its implementation for each database.
 
+mod bucket;
 mod depth;
 mod ending;
 mod jitter;
@@ -22,28 +23,83 @@ use stanchion_store::{Backend, Migration, Migrations, Store, StoreConfig, StoreE
 pub use crate::rescue::RescueRules;
 pub(crate) use ending::is_rejection;
 pub use job_store::{
-    Cancelled, Changed, Filter, JobStore, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, Range,
-    Requeue, RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow,
-    SkipReason, Summary, TOPIC, Throughput,
+    Cancelled, Changed, Filter, JobStore, MAX_RATES, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER,
+    Page, Range, Requeue, RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan,
+    ScheduleRow, SkipReason, Summary, TOPIC, Throughput,
 };
 pub use queue::{
-    Claim, CompletionReport, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Verdict,
+    Batch, Claim, CompletionReport, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Throttled,
+    Verdict,
 };
 pub use sqlite::cancel_offline;
 
 /// Tables of this crate. They require those of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "jobs",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/postgres/0001_init.sql"),
-    }],
+    sqlite: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/sqlite/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "concurrency",
+            sql: include_str!("../migrations/sqlite/0002_concurrency.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "lines",
+            sql: include_str!("../migrations/sqlite/0003_lines.sql"),
+        },
+        Migration {
+            version: 4,
+            name: "places",
+            sql: include_str!("../migrations/sqlite/0004_places.sql"),
+        },
+        Migration {
+            version: 5,
+            name: "blocked",
+            sql: include_str!("../migrations/sqlite/0005_blocked.sql"),
+        },
+        Migration {
+            version: 6,
+            name: "rates",
+            sql: include_str!("../migrations/sqlite/0006_rates.sql"),
+        },
+    ],
+    postgres: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/postgres/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "concurrency",
+            sql: include_str!("../migrations/postgres/0002_concurrency.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "lines",
+            sql: include_str!("../migrations/postgres/0003_lines.sql"),
+        },
+        Migration {
+            version: 4,
+            name: "places",
+            sql: include_str!("../migrations/postgres/0004_places.sql"),
+        },
+        Migration {
+            version: 5,
+            name: "blocked",
+            sql: include_str!("../migrations/postgres/0005_blocked.sql"),
+        },
+        Migration {
+            version: 6,
+            name: "rates",
+            sql: include_str!("../migrations/postgres/0006_rates.sql"),
+        },
+    ],
 };
 
 /// Opens the jobs in the database of `store`. The schema of [`MIGRATIONS`] must exist.

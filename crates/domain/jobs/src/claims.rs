@@ -6,7 +6,7 @@ use std::time::Duration;
 use stanchion_kernel::Clock;
 use stanchion_store::StoreError;
 
-use crate::backend::{Claim, Holder, JobStore, RescueRules, Verdict};
+use crate::backend::{Batch, Claim, Holder, JobStore, RescueRules, Verdict};
 use crate::ending::poisoned;
 use crate::model::{Claimed, Kind, QueueName, Settlement};
 use crate::observe;
@@ -16,6 +16,29 @@ use crate::share::Shares;
 const MAX_CALLS: usize = 10;
 /// Maximum number of suspects that one claim examines.
 const MAX_SUSPECTS: usize = 100;
+
+/// Whether the queues had enough jobs for a claim.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Supply {
+    /// There were as many jobs as requested.
+    Enough,
+    /// There were fewer.
+    Short {
+        /// Time until the first queue that has run out of tokens gets one.
+        next_token: Option<Duration>,
+    },
+}
+
+impl Supply {
+    const NONE: Self = Self::Short { next_token: None };
+
+    pub(crate) fn next_token(self) -> Option<Duration> {
+        match self {
+            Self::Enough => None,
+            Self::Short { next_token } => next_token,
+        }
+    }
+}
 
 /// Source of jobs for a worker.
 pub(crate) struct Claims<'a> {
@@ -76,19 +99,18 @@ impl Claims<'_> {
         Ok(())
     }
 
-    /// Claims up to `max_jobs` jobs and passes them to `take` after each call. With `starts` they count as started. Returns whether
-    /// there were as many as requested.
+    /// Claims up to `max_jobs` jobs and passes them to `take` after each call. With `starts` they count as started.
     pub(crate) async fn claim(
         &self,
         (max_jobs, starts): (u32, bool),
         holder: impl Fn() -> Holder,
         take: impl FnMut(Vec<Claimed>),
-    ) -> Result<bool, StoreError> {
-        let call = |claim| async { self.job_store.claim(claim).await.map(Some) };
-        let is_filled = self
+    ) -> Result<Supply, StoreError> {
+        let call = |claim| async { self.job_store.claim_batch(claim).await.map(Some) };
+        let supply = self
             .claim_by(call, (max_jobs, starts), holder, take)
             .await?;
-        Ok(is_filled == Some(true))
+        Ok(supply.unwrap_or(Supply::NONE))
     }
 
     /// Like [`Claims::claim`], for jobs that start at once. Returns `None` if suspects or parked jobs of these kinds may come first.
@@ -98,7 +120,7 @@ impl Claims<'_> {
         kinds: &[Kind],
         holder: impl Fn() -> Holder,
         take: impl FnMut(Vec<Claimed>),
-    ) -> Result<Option<bool>, StoreError> {
+    ) -> Result<Option<Supply>, StoreError> {
         let call = |claim| self.job_store.try_claim(claim, kinds);
         self.claim_by(call, (max_jobs, true), holder, take).await
     }
@@ -109,9 +131,9 @@ impl Claims<'_> {
         (max_jobs, starts): (u32, bool),
         holder: impl Fn() -> Holder,
         mut take: impl FnMut(Vec<Claimed>),
-    ) -> Result<Option<bool>, StoreError>
+    ) -> Result<Option<Supply>, StoreError>
     where
-        F: Future<Output = Result<Option<Vec<Claimed>>, StoreError>>,
+        F: Future<Output = Result<Option<Batch>, StoreError>>,
     {
         if self.queues.is_empty() {
             return Ok(None);
@@ -129,19 +151,23 @@ impl Claims<'_> {
                 max_jobs: left,
                 starts,
             };
-            let Some(claimed) = call(claim).await? else {
+            let Some(batch) = call(claim).await? else {
                 return Ok(None);
             };
             let now = self.clock.monotonic();
-            observe::claimed(now.saturating_sub(began), &claimed);
-            let more = shares().record(&request, &claimed, now);
-            let is_filled = claimed.len() >= left as usize;
-            take(claimed);
-            if is_filled || more == 0 {
-                return Ok(Some(is_filled));
+            observe::claimed(now.saturating_sub(began), &batch.jobs);
+            let more = shares().record(&request, &batch, now);
+            let is_filled = batch.jobs.len() >= left as usize;
+            take(batch.jobs);
+            if is_filled {
+                return Ok(Some(Supply::Enough));
+            }
+            if more == 0 {
+                let next_token = batch.throttled.iter().map(|queue| queue.next_token).min();
+                return Ok(Some(Supply::Short { next_token }));
             }
             left = more;
         }
-        Ok(Some(false))
+        Ok(Some(Supply::NONE))
     }
 }

@@ -261,6 +261,7 @@ fn matches(job: &Summary, action: &Action, filter: &Filter) -> bool {
         kind,
         reason,
         input,
+        blocked,
         within,
     } = filter;
     action.states().contains(&job.state)
@@ -269,5 +270,6 @@ fn matches(job: &Summary, action: &Action, filter: &Filter) -> bool {
         && kind.as_ref().is_none_or(|kind| *kind == job.kind)
         && reason.is_none_or(|reason| Some(reason) == job.reason)
         && input.is_none_or(|input| input == job.input)
+        && blocked.is_none()
         && within.as_ref().is_none_or(|all| all.contains(&job.queue))
 }

@@ -3,10 +3,12 @@
 mod cancels;
 mod claims;
 mod cleanup;
+mod concurrency;
 mod dead_letters;
 mod enqueues;
 mod lists;
 mod poison;
+mod rates;
 mod rescues;
 mod schedules;
 mod settlements;
@@ -120,6 +122,21 @@ macro_rules! conformance_cases {
             lists::recent_jobs_have_their_times,
             lists::ended_jobs_are_counted_once_by_queue,
             lists::holders_are_listed_with_the_number_of_their_jobs,
+            concurrency::the_end_of_a_job_admits_the_next_of_its_key,
+            concurrency::a_job_keeps_its_place_until_it_has_ended,
+            concurrency::neither_a_priority_nor_a_retry_passes_the_line,
+            concurrency::the_limit_of_the_oldest_job_counts,
+            concurrency::a_delayed_job_asks_for_its_place_when_it_is_due,
+            concurrency::places_change_only_if_their_transaction_commits,
+            concurrency::blocked_jobs_are_counted_and_listed_apart,
+            concurrency::racing_servers_keep_the_limit_and_leave_no_job_blocked,
+            concurrency::thousands_of_keys_are_admitted,
+            rates::servers_share_the_tokens_of_a_queue,
+            rates::a_token_is_there_when_the_claim_said,
+            rates::retries_and_suspects_pay_too,
+            rates::a_rate_covers_all_priorities_and_no_other_queue,
+            rates::a_changed_rate_keeps_the_used_tokens,
+            rates::the_number_of_rates_is_bounded,
             schedules::a_tick_is_fired_once_by_two_servers,
             schedules::a_schedule_replaces_only_the_definition_that_was_read,
             schedules::a_tick_before_the_last_one_is_not_fired,

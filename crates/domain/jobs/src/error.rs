@@ -2,7 +2,10 @@ use std::fmt;
 
 use stanchion_store::StoreError;
 
-use crate::model::{JobId, MAX_ARGS_BYTES, MAX_NAME, MAX_RESULT_BYTES, MAX_WORKER};
+use crate::model::{
+    JobId, MAX_ARGS_BYTES, MAX_CONCURRENCY, MAX_CONCURRENCY_KEY_BYTES, MAX_NAME, MAX_RATE_TOKENS,
+    MAX_RESULT_BYTES, MAX_WORKER,
+};
 
 /// Error of a call. Nothing has changed, except possibly after [`StoreError::CommitUnknown`]: look the job up by its id.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -82,6 +85,23 @@ pub enum Invalid {
         "the start time must be between the years 1970 and 2999, and a delay must be at most ten years"
     )]
     RunAt,
+    /// Invalid concurrency key.
+    #[error(
+        "a concurrency key must have 1 to {MAX_CONCURRENCY_KEY_BYTES} bytes and no control characters"
+    )]
+    ConcurrencyKey,
+    /// The limit of a concurrency key is out of bounds.
+    #[error("the limit of a concurrency key must be from 1 to {MAX_CONCURRENCY}")]
+    ConcurrencyMax,
+    /// The tokens of a rate are out of bounds.
+    #[error("a rate must have 1 to {MAX_RATE_TOKENS} tokens")]
+    RateTokens,
+    /// The period of a rate is out of bounds.
+    #[error("the period of a rate must be a whole number of seconds from 1 to 86400")]
+    RatePeriod,
+    /// The burst of a rate is out of bounds.
+    #[error("the burst must be from 1 to {MAX_RATE_TOKENS}")]
+    RateBurst,
     /// Invalid cron expression.
     #[error("not a five-field cron expression: {0}")]
     Cron(String),

@@ -212,11 +212,12 @@ async fn follow_load(
         let measured = async {
             // Without workers, no other process may search for these jobs.
             job_store.requeue_skipped(MAX_SKIPPED).await?;
+            job_store.sweep(MAX_SKIPPED).await?;
             monitor.measure().await
         };
         match measured.await {
             Ok(loads) => {
-                let workers = autoscaler.observe(loads.at, &loads.of(&config.queues));
+                let workers = autoscaler.observe_queues(&loads, Some(&config.queues));
                 wanted.send_if_modified(|now| std::mem::replace(now, workers) != workers);
             }
             Err(error) => {

@@ -5,7 +5,7 @@ use stanchion_store::Transaction;
 
 use crate::backend::JobStore;
 use crate::error::{Invalid, JobsError};
-use crate::model::{Args, Enqueued, JobId, JobRow, Kind, NewJob, QueueName, Unique};
+use crate::model::{Args, Concurrency, Enqueued, JobId, JobRow, Kind, NewJob, QueueName, Unique};
 use crate::work::Job;
 
 /// Maximum number of jobs that one call enqueues.
@@ -42,7 +42,8 @@ impl Jobs {
     /// Creates a job without enqueuing it, so that its fields can be changed first.
     ///
     /// # Errors
-    /// [`Invalid::Kind`], [`Invalid::Queue`], [`Invalid::Args`], [`Invalid::ArgsTooLarge`].
+    /// [`Invalid::Kind`], [`Invalid::Queue`], [`Invalid::Args`], [`Invalid::ArgsTooLarge`], [`Invalid::ConcurrencyKey`],
+    /// [`Invalid::ConcurrencyMax`].
     pub fn job<J: Job>(&self, args: &J::Args) -> Result<NewJob, Invalid> {
         new_job::<J>(self.next_id(), args)
     }
@@ -100,12 +101,14 @@ pub(crate) fn new_job<J: Job>(id: JobId, args: &J::Args) -> Result<NewJob, Inval
         key: Unique::key(&queue, &kind, &key),
         scope,
     });
+    let concurrency = J::concurrency(args).map(|(key, max)| Concurrency::new(key, max));
     let job = NewJob::new(id, kind, queue, Args::of(args)?);
     Ok(NewJob {
         input: J::input(args).unwrap_or(job.input),
         priority: J::priority(),
         policy: J::policy(),
         unique,
+        concurrency: concurrency.transpose()?,
         ..job
     })
 }

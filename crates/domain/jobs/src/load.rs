@@ -12,7 +12,7 @@ use stanchion_kernel::{Clock, Timestamp};
 use stanchion_store::StoreError;
 
 use crate::backend::{JobStore, QueueDepth, Throughput};
-use crate::model::QueueName;
+use crate::model::{QueueName, Rate};
 
 /// Highest number of waiting jobs, and of jobs that ended since the last measurement, that is counted.
 const COUNT_TO: u32 = 100_000;
@@ -28,7 +28,7 @@ pub struct Load {
     pub served: u64,
     /// Total run time of the last attempts of these jobs.
     pub service: Duration,
-    /// Number of jobs that are due and wait for a worker.
+    /// Number of jobs that are due and wait for a worker. Blocked jobs do not count, because another worker could not run them.
     pub backlog: u64,
     /// Number of jobs that workers hold.
     pub in_flight: u64,
@@ -56,6 +56,8 @@ pub struct QueueLoads {
     pub at: Duration,
     /// Load by queue. Queues without jobs in this and the previous measurement are left out.
     pub queues: BTreeMap<QueueName, Load>,
+    /// Rates of the queues that have one.
+    pub rates: BTreeMap<QueueName, Rate>,
 }
 
 impl QueueLoads {
@@ -115,6 +117,7 @@ impl LoadMonitor {
         };
         let passed = self.job_store.throughput(since, until, COUNT_TO).await?;
         let figures = self.job_store.depth(COUNT_TO).await?;
+        let rates = self.job_store.rates().await?.into_iter().collect();
         let at = self.clock.monotonic();
         let queues = tally(self.previous.as_ref(), &figures, &passed);
         let present = queues.iter();
@@ -123,7 +126,7 @@ impl LoadMonitor {
             until,
             present: present.filter(|(_, jobs)| *jobs > 0).collect(),
         });
-        Ok(QueueLoads { at, queues })
+        Ok(QueueLoads { at, queues, rates })
     }
 }
 
@@ -181,6 +184,8 @@ mod tests {
             parked: 7,
             retrying: 7,
             dead: 7,
+            blocked: 7,
+            blocking_age: Duration::ZERO,
         }
     }
 
@@ -234,7 +239,8 @@ mod tests {
     fn the_load_of_some_queues_leaves_out_the_others() {
         let queues = tally(None, &[figures("a", 1, 0), figures("b", 2, 0)], &[]);
         let at = Duration::ZERO;
-        let loads = QueueLoads { at, queues };
+        let rates = BTreeMap::new();
+        let loads = QueueLoads { at, queues, rates };
         assert_eq!(loads.of(&[queue("b")]).backlog, 2);
         assert_eq!(loads.of(&[queue("c")]).backlog, 0);
         assert_eq!(loads.of(&[]).backlog, 0);

@@ -17,7 +17,8 @@ const MAX_LABELS: usize = 100;
 const OTHERS: &str = "(other)";
 
 /// Values of the label `call`.
-const CALLS: [&str; 13] = [
+const CALLS: [&str; 14] = [
+    "admit",
     "claim",
     "claim_suspected",
     "depth",
@@ -212,7 +213,7 @@ impl Default for QueueGauges {
     }
 }
 
-const GAUGES: [&str; 7] = [
+const GAUGES: [&str; 9] = [
     "stanchion_jobs_backlog",
     "stanchion_jobs_oldest_age_seconds",
     "stanchion_jobs_scheduled",
@@ -220,13 +221,15 @@ const GAUGES: [&str; 7] = [
     "stanchion_jobs_parked",
     "stanchion_jobs_retrying",
     "stanchion_jobs_dead_letters",
+    "stanchion_jobs_blocked",
+    "stanchion_jobs_blocking_seconds",
 ];
 
 impl QueueGauges {
     /// Sets the [`GAUGES`] by queue and priority.
     pub(crate) fn set(&mut self, depths: &[QueueDepth]) {
         let shown = std::mem::take(&mut self.shown).into_iter();
-        let mut all: HashMap<Labels, [f64; 7]> = shown.map(|key| (key, [0.0; 7])).collect();
+        let mut all: HashMap<Labels, [f64; 9]> = shown.map(|key| (key, [0.0; 9])).collect();
         for depth in depths {
             let key = (self.labels.label(&depth.queue), depth.priority);
             self.shown.insert(key.clone());
@@ -238,6 +241,8 @@ impl QueueGauges {
                 parked,
                 retrying,
                 dead,
+                blocked,
+                blocking_age,
             ] = all.entry(key).or_default();
             *backlog += depth.backlog as f64;
             *oldest_age = oldest_age.max(depth.oldest_age.as_secs_f64());
@@ -246,6 +251,8 @@ impl QueueGauges {
             *parked += depth.parked as f64;
             *retrying += depth.retrying as f64;
             *dead += depth.dead as f64;
+            *blocked += depth.blocked as f64;
+            *blocking_age = blocking_age.max(depth.blocking_age.as_secs_f64());
         }
         for ((queue, priority), values) in all {
             let labels = [("queue", queue), ("priority", priority.to_string())];
@@ -271,15 +278,10 @@ mod tests {
 
     fn depth(name: &str, backlog: u64) -> QueueDepth {
         QueueDepth {
-            queue: QueueName::new(name).unwrap(),
-            priority: Priority::NORMAL,
             backlog,
             oldest_age: Duration::from_secs(7),
-            scheduled: 0,
             in_flight: 1,
-            parked: 0,
-            retrying: 0,
-            dead: 0,
+            ..QueueDepth::empty(QueueName::new(name).unwrap(), Priority::NORMAL)
         }
     }
 
@@ -288,7 +290,7 @@ mod tests {
         recorder: &PrometheusRecorder,
         gauges: &mut QueueGauges,
         depths: &[QueueDepth],
-        lines: [&str; 2],
+        lines: impl IntoIterator<Item = &'static str>,
     ) {
         metrics::with_local_recorder(recorder, || gauges.set(depths));
         let shown = recorder.handle().render();
@@ -322,16 +324,20 @@ mod tests {
     }
 
     #[test]
-    fn retrying_jobs_and_dead_letters_have_their_own_gauges() {
+    fn retrying_dead_and_blocked_jobs_have_their_own_gauges() {
         let recorder = PrometheusBuilder::new().build_recorder();
         let depth = QueueDepth {
             retrying: 2,
             dead: 5,
+            blocked: 3,
+            blocking_age: Duration::from_secs(9),
             ..depth("a", 0)
         };
         let lines = [
             r#"stanchion_jobs_retrying{queue="a",priority="4"} 2"#,
             r#"stanchion_jobs_dead_letters{queue="a",priority="4"} 5"#,
+            r#"stanchion_jobs_blocked{queue="a",priority="4"} 3"#,
+            r#"stanchion_jobs_blocking_seconds{queue="a",priority="4"} 9"#,
         ];
         shows(&recorder, &mut gauges(), &[depth], lines);
     }

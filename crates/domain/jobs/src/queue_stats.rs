@@ -60,9 +60,12 @@ fn queue_stats(depths: Vec<QueueDepth>, recent: &[Sample]) -> Vec<QueueStats> {
     }
     for sample in recent {
         let key = (sample.queue.clone(), sample.priority);
-        let (_, (waits, runs)) = all
-            .entry(key)
-            .or_insert_with(|| (empty(&sample.queue, sample.priority), Times::default()));
+        let (_, (waits, runs)) = all.entry(key).or_insert_with(|| {
+            (
+                QueueDepth::empty(sample.queue.clone(), sample.priority),
+                Times::default(),
+            )
+        });
         let started_at = sample.started_at.unwrap_or(sample.finished_at);
         waits.push(started_at.since(sample.run_at));
         runs.push(sample.finished_at.since(started_at));
@@ -74,20 +77,6 @@ fn queue_stats(depths: Vec<QueueDepth>, recent: &[Sample]) -> Vec<QueueStats> {
         run: quantiles(runs),
     });
     stats.collect()
-}
-
-fn empty(queue: &QueueName, priority: Priority) -> QueueDepth {
-    QueueDepth {
-        queue: queue.clone(),
-        priority,
-        backlog: 0,
-        oldest_age: Duration::ZERO,
-        scheduled: 0,
-        in_flight: 0,
-        parked: 0,
-        retrying: 0,
-        dead: 0,
-    }
 }
 
 /// Returns quantiles by the nearest rank, so each is the time of a job.
@@ -141,7 +130,7 @@ mod tests {
     fn queues_with_waiting_or_completed_jobs_are_shown() {
         let waiting = QueueDepth {
             backlog: 3,
-            ..empty(&QueueName::new("b").unwrap(), Priority::NORMAL)
+            ..QueueDepth::empty(QueueName::new("b").unwrap(), Priority::NORMAL)
         };
         let stats = queue_stats(vec![waiting], &[sample("a", 1, 1)]);
         let shown = stats

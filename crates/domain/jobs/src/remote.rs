@@ -15,7 +15,7 @@ use tracing::Instrument as _;
 
 use crate::PausedQueues;
 use crate::backend::{Heartbeat, Holder, JobStore, LeaseStatus, RescueRules, Verdict};
-use crate::claims::Claims;
+use crate::claims::{Claims, Supply};
 pub use crate::ending::AttemptEnd;
 use crate::error::JobsError;
 use crate::model::{
@@ -110,10 +110,25 @@ impl From<Fence> for Completion {
     }
 }
 
+/// When a request that got no jobs claims again, unless it is notified earlier.
+#[derive(Clone, Copy, Debug)]
+struct NextTry {
+    poll: Duration,
+    /// Time until the queue's rate allows the next job.
+    next_token: Option<Duration>,
+}
+
+impl NextTry {
+    fn after(poll: Duration, supply: Option<Supply>) -> Self {
+        let next_token = supply.and_then(Supply::next_token);
+        Self { poll, next_token }
+    }
+}
+
 /// Gives jobs to workers in other processes. Cheap to clone.
 ///
-/// Shares, retries and poison work as in a [`Runner`](crate::Runner). Expired leases are found by runners, so at least one must
-/// run; it needs no handlers.
+/// Shares, retries and poison work as in a [`Runner`](crate::Runner). Runners find expired leases and admit delayed
+/// jobs to their concurrency keys, so at least one must run; it needs no handlers.
 #[derive(Clone, Debug)]
 pub struct RemoteWorkers(Arc<Inner>, Reach);
 
@@ -261,15 +276,17 @@ impl RemoteWorkers {
             self.unpark_all_kinds(&request.queue).await?;
         }
         loop {
-            let (claimed, poll) = self.claim_now(request, kinds).await?;
+            let (claimed, next) = self.claim_now(request, kinds).await?;
             // Parked jobs return only once for each request.
             kinds = &[];
             let left = until.saturating_sub(inner.clock.monotonic());
             if !claimed.is_empty() || left.is_zero() || inner.stop.is_cancelled() {
                 return Ok(claimed);
             }
+            let state = self.state(&request.queue);
             tokio::select! {
-                _ = listener.wait(left.min(poll)) => {}
+                _ = listener.wait(left.min(next.poll)) => {}
+                () = state.wait_for_token(next.next_token) => {}
                 () = inner.stop.cancelled() => {}
                 () = response.closed() => return Ok(Vec::new()),
             }
@@ -294,13 +311,12 @@ impl RemoteWorkers {
         Ok(())
     }
 
-    /// Claims suspects if it is their turn, or otherwise jobs by their shares, including parked ones of these kinds. Also returns the time
-    /// until the next try.
+    /// Claims suspects if it is their turn, or otherwise jobs by their shares, including parked ones of these kinds.
     async fn claim_now(
         &self,
         request: &ClaimRequest,
         kinds: &[Kind],
-    ) -> Result<(Vec<Claimed>, Duration), JobsError> {
+    ) -> Result<(Vec<Claimed>, NextTry), JobsError> {
         let config = &self.0.config;
         let state = self.state(&request.queue);
         let claims = Claims {
@@ -318,8 +334,11 @@ impl RemoteWorkers {
         let tried = claims
             .try_claim(max_jobs, kinds, holder, |jobs| claimed.extend(jobs))
             .await;
-        if !claimed.is_empty() || tried?.is_some() {
-            return Ok((claimed, config.poll));
+        if !claimed.is_empty() {
+            return Ok((claimed, NextTry::after(config.poll, None)));
+        }
+        if let Some(supply) = tried? {
+            return Ok((claimed, NextTry::after(config.poll, Some(supply))));
         }
         if !kinds.is_empty() {
             self.0
@@ -332,14 +351,14 @@ impl RemoteWorkers {
             .await;
         let soon = config.poll.min(SUSPECT_POLL);
         if !claimed.is_empty() {
-            return Ok((self.start(claimed).await?, soon));
+            return Ok((self.start(claimed).await?, NextTry::after(soon, None)));
         }
         let poll = if has_suspects? { soon } else { config.poll };
         let take = |jobs| claimed.extend(jobs);
         match claims.claim((max_jobs, true), holder, take).await {
             // Jobs of the calls before the error are held already.
             Err(error) if claimed.is_empty() => Err(error.into()),
-            _ => Ok((claimed, poll)),
+            supply => Ok((claimed, NextTry::after(poll, supply.ok()))),
         }
     }
 

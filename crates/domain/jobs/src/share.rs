@@ -7,12 +7,15 @@
 //! The algorithm is stride scheduling. The `pass` of a priority grows by the inverse of its weight with each claimed job, and the
 //! priority with the lowest pass is next. A priority that returned fewer jobs than requested counts as empty, and is only probed
 //! until it returns a job again.
+//!
+//! A queue that has run out of tokens also returns fewer jobs, but is not empty. Its priorities keep their passes, or the most urgent one
+//! would get every token. The queue itself saves up no turns while its rate holds it back, and takes none away from other queues.
 
 mod queue;
 
 use std::time::Duration;
 
-use crate::backend::Quota;
+use crate::backend::{Batch, Quota};
 use crate::model::{Claimed, QueueName};
 use queue::QueueShares;
 
@@ -88,7 +91,9 @@ impl Shares {
 
     /// Records the jobs of a claim. Returns how many more are worth a further claim, because priorities that were expected to
     /// have jobs were empty.
-    pub fn record(&mut self, request: &Request, jobs: &[Claimed], now: Duration) -> u32 {
+    pub fn record(&mut self, request: &Request, batch: &Batch, now: Duration) -> u32 {
+        let jobs = &batch.jobs;
+        let is_throttled = |name: &QueueName| batch.throttled.iter().any(|one| one.queue == *name);
         let of = |quota: &Quota| {
             let queue = quota.queue.clone();
             let priority = quota.priority;
@@ -111,7 +116,13 @@ impl Shares {
             let count = of(quota).count();
             let shortest_wait = of(quota).map(|job| job.claimed_at.since(job.run_at)).min();
             // If the claim was filled, quotas behind the last one with jobs were not tried.
-            let was_tried = total < request.max_jobs || last.is_some_and(|last| place < last);
+            let mut was_tried = total < request.max_jobs || last.is_some_and(|last| place < last);
+            // Neither were those behind the one that took the last token of their queue.
+            if is_throttled(&quota.queue) {
+                let mut later = request.quotas.iter().skip(place + 1);
+                was_tried =
+                    later.any(|next| next.queue == quota.queue && of(next).next().is_some());
+            }
             let queue = &mut self.queues[at];
             queue.charge(quota.priority, count, request.favored[at]);
             if let Some(wait) = shortest_wait {
@@ -121,8 +132,13 @@ impl Shares {
                 queue.is_empty(quota.priority);
             }
         }
+        for queue in &mut self.queues {
+            let has_jobs = jobs.iter().any(|job| job.queue == queue.name);
+            queue.is_held_back = is_throttled(&queue.name) && !has_jobs;
+        }
         self.normalize();
-        if self.queues.iter().any(QueueShares::expects_any) {
+        let has_more = |queue: &QueueShares| queue.expects_any() && !is_throttled(&queue.name);
+        if self.queues.iter().any(has_more) {
             request.max_jobs.saturating_sub(total)
         } else {
             0
@@ -133,16 +149,23 @@ impl Shares {
     fn turns(&self, max_jobs: u32, favored: &[Option<usize>]) -> Vec<Quota> {
         let mut queues = self.queues.clone();
         let mut quotas: Vec<Quota> = Vec::new();
-        for _ in 0..max_jobs {
-            let expected = queues.iter_mut().zip(favored);
-            let expected = expected.filter(|(queue, _)| queue.expects_any());
-            let next = expected.min_by_key(|(queue, _)| queue.pass);
-            let Some((queue, favored)) = next else {
+        // A queue that was held back will probably get few of its jobs, so its turns do not count against those of the others.
+        let mut shared_turns = max_jobs;
+        let mut own_turns = vec![max_jobs; queues.len()];
+        loop {
+            let expected = queues.iter_mut().zip(favored).zip(&mut own_turns);
+            let expected = expected.filter(|((queue, _), own_turns)| {
+                queue.expects_any() && **own_turns > 0 && (queue.is_held_back || shared_turns > 0)
+            });
+            let next = expected.min_by_key(|((queue, _), _)| queue.pass);
+            let Some(((queue, favored), own_turns)) = next else {
                 break;
             };
             let Some(priority) = queue.next(*favored) else {
                 break;
             };
+            *own_turns -= 1;
+            shared_turns -= u32::from(!queue.is_held_back);
             let mut known = quotas.iter_mut();
             match known.find(|quota| quota.priority == priority && quota.queue == queue.name) {
                 Some(quota) => quota.jobs += 1,
@@ -164,7 +187,10 @@ impl Shares {
     /// Counts passes from the lowest one again, so that an idle queue or priority gains no advantage.
     fn normalize(&mut self) {
         self.queues.iter_mut().for_each(QueueShares::normalize);
-        let expected = self.queues.iter().filter(|queue| queue.expects_any());
+        let expected = self
+            .queues
+            .iter()
+            .filter(|queue| queue.expects_any() && !queue.is_held_back);
         let lowest = expected.map(|queue| queue.pass).min().unwrap_or(u64::MAX);
         for queue in &mut self.queues {
             queue.pass = queue.pass.saturating_sub(lowest);

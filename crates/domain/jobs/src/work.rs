@@ -46,6 +46,12 @@ pub trait Job: Send + Sync + 'static {
     fn unique(_args: &Self::Args) -> Option<(Vec<u8>, UniqueScope)> {
         None
     }
+
+    /// Key within the queue, and how many jobs with that key may run at the same time. See [`Concurrency`](crate::Concurrency).
+    #[must_use]
+    fn concurrency(_args: &Self::Args) -> Option<(String, u16)> {
+        None
+    }
 }
 
 /// Resources that a running job needs, or that a worker has.

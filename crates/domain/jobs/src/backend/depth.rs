@@ -7,13 +7,13 @@ use crate::model::{Priority, QueueName};
 /// Number of jobs of a queue and priority in one state.
 #[derive(Clone, Debug)]
 pub(crate) struct Count {
-    /// `ready`, `scheduled`, `retrying`, `running`, `parked` or `dead`. `scheduled` includes `retrying`, so that an index
-    /// alone can count it. Both are therefore counted up to twice the limit.
+    /// `ready`, `scheduled`, `retrying`, `running`, `parked`, `dead`, `blocked` or `blocking`. `scheduled` includes `retrying`, so that
+    /// an index alone can count it. Both are therefore counted up to twice the limit.
     pub(crate) state: String,
     pub(crate) queue: QueueName,
     pub(crate) priority: Priority,
     pub(crate) jobs: i64,
-    /// Time since the oldest job became due.
+    /// Time since the oldest job became due, or began to block another.
     pub(crate) age_us: Option<i64>,
 }
 
@@ -23,25 +23,19 @@ pub(crate) fn merge(counts: Vec<Count>, count_to: u32) -> Vec<QueueDepth> {
     let limit = u64::from(count_to);
     for count in counts {
         let key = (count.queue.clone(), count.priority);
-        let depth = merged.entry(key).or_insert_with(|| QueueDepth {
-            queue: count.queue,
-            priority: count.priority,
-            backlog: 0,
-            oldest_age: Duration::ZERO,
-            scheduled: 0,
-            in_flight: 0,
-            parked: 0,
-            retrying: 0,
-            dead: 0,
-        });
+        let depth = merged
+            .entry(key)
+            .or_insert_with(|| QueueDepth::empty(count.queue, count.priority));
         let jobs = count.jobs.unsigned_abs();
+        let age_us = count.age_us.unwrap_or_default();
+        let age = Duration::from_micros(u64::try_from(age_us).unwrap_or_default());
         match count.state.as_str() {
             "ready" => {
                 depth.backlog = (depth.backlog + jobs).min(limit);
-                let age_us = count.age_us.unwrap_or_default();
-                let age = Duration::from_micros(u64::try_from(age_us).unwrap_or_default());
                 depth.oldest_age = depth.oldest_age.max(age);
             }
+            "blocked" => depth.blocked = (depth.blocked + jobs).min(limit),
+            "blocking" => depth.blocking_age = depth.blocking_age.max(age),
             "scheduled" => depth.scheduled += jobs,
             "retrying" => depth.retrying += jobs,
             "dead" => depth.dead += jobs,

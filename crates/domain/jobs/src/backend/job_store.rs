@@ -6,11 +6,13 @@ use async_trait::async_trait;
 use stanchion_kernel::Timestamp;
 use stanchion_store::{Listener, StoreError, Transaction};
 
-use super::queue::{Claim, CompletionReport, Heartbeat, Holder, LeaseStatus, QueueDepth, Verdict};
+use super::queue::{
+    Batch, Claim, CompletionReport, Heartbeat, Holder, LeaseStatus, QueueDepth, Verdict,
+};
 use crate::error::JobsError;
 use crate::model::{
     Args, Claimed, Enqueued, Fence, InputHash, JobId, JobRow, Kind, NewJob, Policy, Priority,
-    QueueName, Reason, Settlement, Worker,
+    QueueName, Rate, Reason, Settlement, Worker,
 };
 use crate::rescue::RescueRules;
 use crate::states::State;
@@ -22,6 +24,9 @@ pub const TOPIC: &str = "job";
 pub const MAX_SCHEDULES: u32 = 500;
 /// Maximum number of schedules of one producer.
 pub const MAX_SCHEDULES_PER_PRODUCER: u32 = 100;
+
+/// Maximum number of queues that have a rate.
+pub const MAX_RATES: u32 = 1000;
 
 /// Lead of a stored time that [`JobStore::rewind`] tolerates.
 pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
@@ -38,6 +43,9 @@ pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
 /// * A completed or cancelled job never runs again. Only a dead letter can be requeued.
 /// * Within a queue and priority, jobs are claimed in the order of `run_at`. A job whose transaction commits late can be
 ///   overtaken.
+/// * No more jobs of a concurrency key can be claimed than its limit allows, and none stays blocked beside a free place for longer than
+///   until the next [`JobStore::sweep`].
+/// * All claims together take jobs from a queue no faster than its [`Rate`].
 ///
 /// # Errors
 /// After [`StoreError::CommitUnknown`] the call may have taken effect. After every other error it has not.
@@ -56,19 +64,20 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Claims due jobs, at most [`Quota::jobs`](super::Quota::jobs) of each quota and [`Claim::max_jobs`] in all.
     ///
     /// Jobs with a suspected input are set aside for [`JobStore::claim_suspected`].
-    /// A worker that holds suspects gets no more jobs than their group limits allow.
+    /// A worker that holds suspects gets no more jobs than their group limits allow, and a queue with a rate gives one job for each token.
     /// The result can therefore be shorter than the quota although more jobs are due.
-    async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError>;
+    async fn claim_batch(&self, claim: Claim) -> Result<Batch, StoreError>;
 
-    /// Claims as [`JobStore::claim`] does, unless the queues have a due suspect or a parked job of one of these kinds. That is rare, so
-    /// this saves the round trips of [`JobStore::has_suspected`] and [`JobStore::unpark`].
+    /// Claims as [`JobStore::claim_batch`] does, and returns only the jobs.
+    async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError> {
+        Ok(self.claim_batch(claim).await?.jobs)
+    }
+
+    /// Claims as [`JobStore::claim_batch`] does, unless the queues have a due suspect or a parked job of one of these kinds. That is rare,
+    /// so this saves the round trips of [`JobStore::has_suspected`] and [`JobStore::unpark`].
     ///
     /// After `None` nothing has changed, and the caller makes the separate calls. That is the default, which suits an embedded database.
-    async fn try_claim(
-        &self,
-        claim: Claim,
-        kinds: &[Kind],
-    ) -> Result<Option<Vec<Claimed>>, StoreError> {
+    async fn try_claim(&self, claim: Claim, kinds: &[Kind]) -> Result<Option<Batch>, StoreError> {
         let _ = (claim, kinds);
         Ok(None)
     }
@@ -125,7 +134,8 @@ pub trait JobStore: Send + Sync + fmt::Debug {
 
     /// Enqueues jobs as [`JobStore::enqueue`] does, in the caller's transaction. The jobs exist once it commits.
     ///
-    /// On PostgreSQL, jobs without a unique key can travel with the next statement or the commit, which then reports their errors.
+    /// On PostgreSQL, jobs without a unique key can travel with the next statement or the commit, which then reports their errors. Jobs
+    /// with a concurrency key wait there for the next [`JobStore::sweep`], so that a long transaction does not hold up their key.
     async fn enqueue_in(
         &self,
         tx: &mut dyn Transaction,
@@ -198,7 +208,22 @@ pub trait JobStore: Send + Sync + fmt::Debug {
         limit: u32,
     ) -> Result<u64, StoreError>;
 
-    /// Makes a waiting job due. Returns `false` if the job is missing or in another state.
+    /// Admits the blocked jobs that no enqueue and no end of a job could admit, such as delayed ones. It handles up to `limit` requests to
+    /// look at a concurrency key, and returns their number. A [`Runner`](crate::Runner) calls it once in each poll interval.
+    async fn sweep(&self, limit: u32) -> Result<u64, StoreError>;
+
+    /// Gives a queue a rate. A new rate starts with its burst, and a changed one keeps the number of used tokens. Returns `false` and
+    /// changes nothing if [`MAX_RATES`] other queues have one.
+    async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError>;
+
+    /// Removes the rate of a queue. Returns whether it had one.
+    async fn delete_rate(&self, queue: QueueName) -> Result<bool, StoreError>;
+
+    /// Lists the queues that have a rate, by name.
+    async fn rates(&self) -> Result<Vec<(QueueName, Rate)>, StoreError>;
+
+    /// Makes a waiting job due, but does not let it pass the line of its concurrency key. Returns `false` if the job is missing or in
+    /// another state.
     async fn run_now(&self, id: JobId) -> Result<bool, StoreError>;
 
     /// Lists up to `limit` kinds of the parked jobs of a queue.
@@ -398,6 +423,8 @@ pub struct Filter {
     pub reason: Option<Reason>,
     /// Hash of the input.
     pub input: Option<InputHash>,
+    /// Whether the job is [blocked](JobRow::blocked). This is for lists; an action with it selects no jobs.
+    pub blocked: Option<bool>,
     /// Queues that the caller may see.
     pub within: Option<Vec<QueueName>>,
 }
@@ -457,7 +484,8 @@ pub struct Throughput {
     pub served: u64,
     /// Total duration of their last attempts.
     pub ran: Duration,
-    /// Jobs that were cancelled while they were due. Delayed jobs and discarded dead letters were no load, so they do not count.
+    /// Jobs that were cancelled while they were due. Delayed jobs and discarded dead letters were no load, so they do not count, and
+    /// neither do jobs with a concurrency key, which may have been blocked.
     pub cancelled: u64,
 }
 

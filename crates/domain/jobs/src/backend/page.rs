@@ -39,7 +39,7 @@ impl Search {
 
     /// Whether ended jobs can match.
     pub(crate) fn includes_ended(&self) -> bool {
-        self.filter.state.is_none_or(State::is_final)
+        self.filter.blocked != Some(true) && self.filter.state.is_none_or(State::is_final)
     }
 
     /// Returns the features of the statements.
@@ -55,6 +55,8 @@ impl Search {
             ("kind", filter.kind.is_some()),
             ("reason", filter.reason.is_some()),
             ("input", filter.input.is_some()),
+            ("blocked", filter.blocked == Some(true)),
+            ("unblocked", filter.blocked == Some(false)),
         ];
         let wanted = wanted.into_iter().filter(|(_, wanted)| *wanted);
         wanted.map(|(name, _)| name).collect()

@@ -3,6 +3,7 @@ mod convert;
 mod depth;
 mod enqueue;
 mod prune;
+mod rates;
 mod read;
 mod requeue;
 mod reschedule;
@@ -21,15 +22,15 @@ use stanchion_store::{Listener, Postgres, Store, StoreError, Transaction};
 
 use super::ending::needs_hint;
 use super::{
-    Cancelled, Changed, Claim, CompletionReport, Filter, Heartbeat, Holder, JobStore, LeaseStatus,
-    MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules, RescueScope,
-    Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary, Throughput, Verdict,
-    row,
+    Batch, Cancelled, Changed, Claim, CompletionReport, Filter, Heartbeat, Holder, JobStore,
+    LeaseStatus, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules,
+    RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary,
+    Throughput, Verdict, row,
 };
 use crate::error::JobsError;
 use crate::model::{
-    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, RunAt, Settlement,
-    Worker,
+    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, Rate, RunAt,
+    Settlement, Worker,
 };
 use convert::committed;
 use enqueue::Wait;
@@ -93,12 +94,12 @@ impl PostgresJobs {
         self.postgres.timed_commit(name, run).await
     }
 
-    /// Implements [`JobStore::claim`], and with `kinds` [`JobStore::try_claim`].
+    /// Implements [`JobStore::claim_batch`], and with `kinds` [`JobStore::try_claim`].
     async fn claim_from_cursors(
         &self,
         claim: &Claim,
         kinds: Option<&[Kind]>,
-    ) -> Result<Option<Vec<Claimed>>, StoreError> {
+    ) -> Result<Option<Batch>, StoreError> {
         let indexes = claim.quotas.iter().map(claim::queue_priority);
         let indexes = indexes.map(Index::Waiting).collect();
         let run = |starts: Vec<Position>| {
@@ -134,13 +135,15 @@ impl JobStore for PostgresJobs {
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
         let is_due = jobs.iter().any(|job| job.run_at == RunAt::Now);
         let enqueue = || async {
-            if let Some((insert, enqueued)) = enqueue::without_unique_keys(&jobs) {
+            if jobs.iter().all(|job| job.concurrency.is_none())
+                && let Some((insert, enqueued)) = enqueue::without_unique_keys(&jobs)
+            {
                 let connection = self.postgres.acquire_for_writes().await?;
                 committed(insert.execute(connection).await)?;
                 return Ok(enqueued);
             }
             let mut tx = self.postgres.begin().await?;
-            let enqueued = enqueue::enqueue(&mut tx, &jobs, Wait::Brief).await?;
+            let enqueued = enqueue::enqueue_and_admit(&mut tx, &jobs, Wait::Brief).await?;
             tx.commit().await?;
             Ok(enqueued)
         };
@@ -162,18 +165,14 @@ impl JobStore for PostgresJobs {
         Ok(enqueued)
     }
 
-    async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError> {
+    async fn claim_batch(&self, claim: Claim) -> Result<Batch, StoreError> {
         Ok(self
             .claim_from_cursors(&claim, None)
             .await?
             .unwrap_or_default())
     }
 
-    async fn try_claim(
-        &self,
-        claim: Claim,
-        kinds: &[Kind],
-    ) -> Result<Option<Vec<Claimed>>, StoreError> {
+    async fn try_claim(&self, claim: Claim, kinds: &[Kind]) -> Result<Option<Batch>, StoreError> {
         self.claim_from_cursors(&claim, Some(kinds)).await
     }
 
@@ -192,9 +191,9 @@ impl JobStore for PostgresJobs {
         let needs_hint = needs_hint(&settlements);
         let settle =
             async |mut connection: Connection| settle::settle(&mut connection, settlements).await;
-        let verdicts = self.write("jobs_settle", settle).await?;
-        self.hint_if(needs_hint);
-        Ok(verdicts)
+        let settled = self.write("jobs_settle", settle).await?;
+        self.hint_if(needs_hint || settled.frees_place);
+        Ok(settled.results)
     }
 
     async fn try_settle(
@@ -205,19 +204,21 @@ impl JobStore for PostgresJobs {
         let settle = async |mut connection: Connection| {
             settle::try_settle(&mut connection, settlements).await
         };
-        let verdicts = self.write("jobs_settle", settle).await?;
-        self.hint_if(needs_hint && verdicts.contains(&Some(Verdict::Held)));
-        Ok(verdicts)
+        let settled = self.write("jobs_settle", settle).await?;
+        let has_ended = settled.results.contains(&Some(Verdict::Held));
+        self.hint_if((needs_hint && has_ended) || settled.frees_place);
+        Ok(settled.results)
     }
 
     async fn try_complete(
         &self,
         reports: Vec<CompletionReport>,
     ) -> Result<Vec<RunningAttempt>, StoreError> {
-        self.write("jobs_settle", async |mut connection| {
-            settle::complete(&mut connection, reports).await
-        })
-        .await
+        let complete =
+            async |mut connection: Connection| settle::complete(&mut connection, reports).await;
+        let completed = self.write("jobs_settle", complete).await?;
+        self.hint_if(completed.frees_place);
+        Ok(completed.results)
     }
 
     async fn depth(&self, count_to: u32) -> Result<Vec<QueueDepth>, StoreError> {
@@ -251,7 +252,7 @@ impl JobStore for PostgresJobs {
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError> {
         tx.hint_jobs_on_commit();
-        settle::settle(tx.postgres()?, settlements).await
+        Ok(settle::settle(tx.postgres()?, settlements).await?.results)
     }
 
     async fn hold(&self, tx: &mut dyn Transaction, fence: Fence) -> Result<Verdict, StoreError> {
@@ -344,6 +345,35 @@ impl JobStore for PostgresJobs {
         Ok(rewound)
     }
 
+    async fn sweep(&self, limit: u32) -> Result<u64, StoreError> {
+        let sweep =
+            async |mut connection: Connection| reschedule::sweep(&mut connection, limit).await;
+        let requests = self.write("jobs_sweep", sweep).await?;
+        self.hint_if(requests > 0);
+        Ok(requests)
+    }
+
+    async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError> {
+        let put = rates::put(&self.postgres, &queue, rate);
+        let is_stored = self.commit("jobs_put_rate", put).await?;
+        self.hint_if(is_stored);
+        Ok(is_stored)
+    }
+
+    async fn delete_rate(&self, queue: QueueName) -> Result<bool, StoreError> {
+        let delete = rates::delete(&self.postgres, &queue);
+        let is_deleted = self.commit("jobs_delete_rate", delete).await?;
+        self.hint_if(is_deleted);
+        Ok(is_deleted)
+    }
+
+    async fn rates(&self) -> Result<Vec<(QueueName, Rate)>, StoreError> {
+        self.read("jobs_rates", async |mut connection| {
+            rates::list(&mut connection).await
+        })
+        .await
+    }
+
     async fn run_now(&self, id: JobId) -> Result<bool, StoreError> {
         let run_now =
             async |mut connection: Connection| reschedule::run_now(&mut connection, id).await;
@@ -396,17 +426,19 @@ impl JobStore for PostgresJobs {
     }
 
     async fn cancel(&self, id: JobId) -> Result<Cancelled, StoreError> {
-        self.write("jobs_cancel", async |mut connection| {
-            settle::cancel(&mut connection, id).await
-        })
-        .await
+        let cancel = async |mut connection: Connection| settle::cancel(&mut connection, id).await;
+        let cancelled = self.write("jobs_cancel", cancel).await?;
+        // The job may have had a place.
+        self.hint_if(cancelled == Cancelled::Now);
+        Ok(cancelled)
     }
 
     async fn cancel_all(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
-        self.write("jobs_cancel", async |mut connection| {
-            settle::cancel_all(&mut connection, &ids).await
-        })
-        .await
+        let cancel =
+            async |mut connection: Connection| settle::cancel_all(&mut connection, &ids).await;
+        let cancelled = self.write("jobs_cancel", cancel).await?;
+        self.hint_if(!cancelled.is_empty());
+        Ok(cancelled)
     }
 
     async fn discard(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
@@ -500,7 +532,8 @@ impl JobStore for PostgresJobs {
                 return Ok(None);
             }
             let enqueued =
-                enqueue::enqueue(&mut tx, std::slice::from_ref(&job), Wait::Usual).await?;
+                enqueue::enqueue_and_admit(&mut tx, std::slice::from_ref(&job), Wait::Usual)
+                    .await?;
             tx.commit().await?;
             Ok(enqueued.first().copied())
         };

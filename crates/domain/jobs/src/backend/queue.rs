@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::model::{Fence, JobResult, LeaseId, Priority, Progress, QueueName, Worker};
+use crate::model::{Claimed, Fence, JobResult, LeaseId, Priority, Progress, QueueName, Worker};
 
 /// Owner and duration of a new lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,6 +38,24 @@ pub struct Quota {
     pub priority: Priority,
     /// Largest number of jobs.
     pub jobs: u32,
+}
+
+/// Result of a claim.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Batch {
+    /// The claimed jobs.
+    pub jobs: Vec<Claimed>,
+    /// The claim's queues whose rates allow no further job at present.
+    pub throttled: Vec<Throttled>,
+}
+
+/// A queue that has used up the tokens of its [`Rate`](crate::Rate).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Throttled {
+    /// Name of the queue.
+    pub queue: QueueName,
+    /// Time until the next job can be claimed.
+    pub next_token: Duration,
 }
 
 /// Result of a call with a fence.
@@ -101,12 +119,34 @@ pub struct QueueDepth {
     pub retrying: u64,
     /// Dead letters, counted up to the limit of the call.
     pub dead: u64,
+    /// Jobs that are due but wait for a place of their concurrency key, counted up to the limit of the call.
+    pub blocked: u64,
+    /// Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
+    pub blocking_age: Duration,
 }
 
 impl QueueDepth {
+    /// Creates the counts of a queue and priority without jobs.
+    #[must_use]
+    pub fn empty(queue: QueueName, priority: Priority) -> Self {
+        Self {
+            queue,
+            priority,
+            backlog: 0,
+            oldest_age: Duration::ZERO,
+            scheduled: 0,
+            in_flight: 0,
+            parked: 0,
+            retrying: 0,
+            dead: 0,
+            blocked: 0,
+            blocking_age: Duration::ZERO,
+        }
+    }
+
     /// Returns the number of jobs that have not ended.
     #[must_use]
     pub fn unfinished(&self) -> u64 {
-        self.backlog + self.scheduled + self.retrying + self.in_flight + self.parked
+        self.backlog + self.scheduled + self.retrying + self.in_flight + self.parked + self.blocked
     }
 }

@@ -13,8 +13,8 @@ use super::job_store::{Rescued, RunningAttempt, Sample, ScheduleRow, Summary, Th
 use super::requeue::DeadLetter;
 use crate::error::corrupt;
 use crate::model::{
-    Args, Backoff, Fence, InputHash, JobId, JobResult, JobRow, Kind, LeaseId, Policy, Priority,
-    Progress, QueueName, Reason, Traceparent, Worker,
+    Args, Backoff, Concurrency, Fence, InputHash, JobId, JobResult, JobRow, Kind, LeaseId, Policy,
+    Priority, Progress, QueueName, Rate, Reason, Traceparent, Worker,
 };
 use crate::rescue::{LostLease, RescueRules, after_lost_lease};
 use crate::states::State;
@@ -180,6 +180,16 @@ impl<'r, R: Row> Columns<'r, R> {
         }))
     }
 
+    fn concurrency(&mut self) -> Result<Option<Concurrency>, StoreError> {
+        let key: Option<String> = self.next()?;
+        let max: Option<i32> = self.next()?;
+        let Some((key, max)) = key.zip(max) else {
+            return Ok(None);
+        };
+        let max = u16::try_from(max).map_err(corrupt)?;
+        Concurrency::new(key, max).map(Some).map_err(corrupt)
+    }
+
     fn reason(&mut self) -> Result<Option<Reason>, StoreError> {
         let text: Option<String> = self.next()?;
         let reason = text.map(|text| Reason::parse(&text).ok_or_else(|| corrupt(text)));
@@ -223,6 +233,9 @@ pub(super) fn job(row: &impl Row) -> Result<JobRow, StoreError> {
             .next::<Option<_>>()?
             .map(Args::stored)
             .map(JobResult),
+        concurrency: columns.concurrency()?,
+        blocked: columns.next()?,
+        blocked_by: columns.optional_id()?.map(JobId),
     };
     let earlier = job.attempts.iter_mut().map(|attempt| &mut attempt.worker);
     earlier
@@ -252,6 +265,13 @@ pub(super) fn schedule(row: &impl Row) -> Result<ScheduleRow, StoreError> {
         producer: columns.next()?,
         fired: columns.time()?,
     })
+}
+
+pub(super) fn rate(row: &impl Row) -> Result<(QueueName, Rate), StoreError> {
+    let mut columns = Columns::of(row);
+    let queue = columns.queue()?;
+    let rate = Rate::new(columns.count()?, columns.duration()?, columns.count()?);
+    Ok((queue, rate.map_err(corrupt)?))
 }
 
 pub(super) fn sample(row: &impl Row) -> Result<Sample, StoreError> {

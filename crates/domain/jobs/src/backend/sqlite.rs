@@ -1,6 +1,8 @@
+mod admission;
 mod claim;
 mod enqueue;
 mod history;
+mod rates;
 mod read;
 mod reschedule;
 mod settle;
@@ -19,14 +21,15 @@ use stanchion_store::{Listener, Sqlite, Store, StoreError, Transaction};
 
 use super::ending::needs_hint;
 use super::{
-    Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, MAX_SCHEDULES,
-    MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules, RescueScope, Rescued,
-    Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary, Throughput, Verdict, row,
+    Batch, Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus,
+    MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules, RescueScope,
+    Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary, Throughput, Verdict,
+    row,
 };
 use crate::error::JobsError;
 use crate::model::{
-    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, RunAt, Settlement,
-    Worker,
+    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, Rate, RunAt,
+    Settlement, Worker,
 };
 
 const FIRE: &str =
@@ -98,7 +101,7 @@ impl JobStore for SqliteJobs {
         Ok(enqueued)
     }
 
-    async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError> {
+    async fn claim_batch(&self, claim: Claim) -> Result<Batch, StoreError> {
         self.write("jobs_claim", move |connection, now| {
             claim::claim(connection, now, &claim)
         })
@@ -120,8 +123,8 @@ impl JobStore for SqliteJobs {
         let needs_hint = needs_hint(&settlements);
         let settle =
             move |connection: &Connection, now| settle::settle(connection, now, settlements);
-        let verdicts = self.write("jobs_settle", settle).await?;
-        self.hint_if(needs_hint);
+        let (verdicts, has_admitted) = self.write("jobs_settle", settle).await?;
+        self.hint_if(needs_hint || has_admitted);
         Ok(verdicts)
     }
 
@@ -153,10 +156,10 @@ impl JobStore for SqliteJobs {
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError> {
         tx.hint_jobs_on_commit();
-        self.write_in(tx, move |connection, now| {
-            settle::settle(connection, now, settlements)
-        })
-        .await
+        let settle =
+            move |connection: &Connection, now| settle::settle(connection, now, settlements);
+        let (verdicts, _) = self.write_in(tx, settle).await?;
+        Ok(verdicts)
     }
 
     async fn running(&self, fences: Vec<Fence>) -> Result<Vec<RunningAttempt>, StoreError> {
@@ -230,6 +233,38 @@ impl JobStore for SqliteJobs {
         Ok(rewound)
     }
 
+    async fn sweep(&self, limit: u32) -> Result<u64, StoreError> {
+        // There is rarely anything to do, and a read does not wait for the writer.
+        let now = self.clock.now();
+        let read = move |connection: &Connection| admission::due_requests(connection, now, 1);
+        if self.sqlite.look_up("jobs_sweep", read).await?.is_empty() {
+            return Ok(0);
+        }
+        let sweep = move |connection: &Connection, now| admission::sweep(connection, now, limit);
+        let requests = self.write("jobs_sweep", sweep).await?;
+        self.hint_if(requests > 0);
+        Ok(requests)
+    }
+
+    async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError> {
+        let put = move |connection: &Connection, now| rates::put(connection, now, &queue, rate);
+        let is_stored = self.write("jobs_put_rate", put).await?;
+        self.hint_if(is_stored);
+        Ok(is_stored)
+    }
+
+    async fn delete_rate(&self, queue: QueueName) -> Result<bool, StoreError> {
+        let delete = move |connection: &Connection, _| rates::delete(connection, &queue);
+        let is_deleted = self.write("jobs_delete_rate", delete).await?;
+        self.hint_if(is_deleted);
+        Ok(is_deleted)
+    }
+
+    async fn rates(&self) -> Result<Vec<(QueueName, Rate)>, StoreError> {
+        let read = |connection: &Connection| rates::list(connection);
+        self.sqlite.read("jobs_rates", read).await
+    }
+
     async fn run_now(&self, id: JobId) -> Result<bool, StoreError> {
         let run_now = move |connection: &Connection, now| reschedule::run_now(connection, now, id);
         let is_due = self.write("jobs_run_now", run_now).await?;
@@ -263,15 +298,18 @@ impl JobStore for SqliteJobs {
     }
 
     async fn cancel(&self, id: JobId) -> Result<Cancelled, StoreError> {
-        self.write("jobs_cancel", move |connection, now| {
-            settle::cancel(connection, now, id)
-        })
-        .await
+        let cancel = move |connection: &Connection, now| settle::cancel(connection, now, id);
+        let cancelled = self.write("jobs_cancel", cancel).await?;
+        // The job may have had a place.
+        self.hint_if(cancelled == Cancelled::Now);
+        Ok(cancelled)
     }
 
     async fn cancel_all(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
         let cancel = move |connection: &Connection, now| settle::cancel_all(connection, now, &ids);
-        self.write("jobs_cancel", cancel).await
+        let cancelled = self.write("jobs_cancel", cancel).await?;
+        self.hint_if(!cancelled.is_empty());
+        Ok(cancelled)
     }
 
     async fn discard(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
@@ -285,7 +323,8 @@ impl JobStore for SqliteJobs {
     }
 
     async fn job(&self, id: JobId) -> Result<Option<JobRow>, StoreError> {
-        let read = move |connection: &Connection| read::job(connection, id);
+        let now = self.clock.now();
+        let read = move |connection: &Connection| read::job(connection, now, id);
         self.sqlite.read("jobs_job", read).await
     }
 
@@ -295,7 +334,9 @@ impl JobStore for SqliteJobs {
         before: Option<JobId>,
         limit: u32,
     ) -> Result<Page, StoreError> {
-        let read = move |connection: &Connection| read::page(connection, &filter, before, limit);
+        let now = self.clock.now();
+        let read =
+            move |connection: &Connection| read::page(connection, now, &filter, before, limit);
         self.sqlite.read("jobs_list", read).await
     }
 

@@ -134,6 +134,8 @@ pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Su
         parked,
         retrying: 0,
         dead: u64::from(queue_name == "main"),
+        blocked: 0,
+        blocking_age: Duration::ZERO,
     };
     let found = subject.backend.depth(100).await.expect("a result");
     let expected = [

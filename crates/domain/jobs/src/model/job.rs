@@ -4,8 +4,8 @@ use sha2::{Digest as _, Sha256};
 use stanchion_kernel::Timestamp;
 
 use super::{
-    Args, Attempt, InputHash, JobId, JobResult, Kind, Policy, Priority, QueueName, Reason,
-    Traceparent, message,
+    Args, Attempt, Concurrency, InputHash, JobId, JobResult, Kind, Policy, Priority, QueueName,
+    Reason, Traceparent, message,
 };
 use crate::error::Invalid;
 use crate::states::State;
@@ -31,6 +31,8 @@ pub struct NewJob {
     pub policy: Policy,
     /// Unique key; `None` allows duplicates.
     pub unique: Option<Unique>,
+    /// Key whose jobs take turns; `None` for no limit.
+    pub concurrency: Option<Concurrency>,
     /// Trace context of the producer.
     pub traceparent: Option<Traceparent>,
     /// Time at which the message of the job was published to a broker, for `stanchion_jobs_publish_to_completion_seconds`.
@@ -53,6 +55,7 @@ impl NewJob {
             run_at: RunAt::Now,
             policy: Policy::default(),
             unique: None,
+            concurrency: None,
             traceparent: None,
             published_at: None,
             producer: None,
@@ -248,7 +251,7 @@ pub struct JobRow {
     pub worker: Option<String>,
     /// Time of the enqueue.
     pub created_at: Timestamp,
-    /// Earliest start of the next attempt.
+    /// Earliest start of the next attempt. When a job gets a place of its concurrency key, this becomes the present.
     pub run_at: Timestamp,
     /// Start of the last attempt; `None` if it has not started.
     pub started_at: Option<Timestamp>,
@@ -266,6 +269,12 @@ pub struct JobRow {
     pub producer: Option<String>,
     /// Result of a completed job, if its worker returned one.
     pub result: Option<JobResult>,
+    /// See [`NewJob::concurrency`].
+    pub concurrency: Option<Concurrency>,
+    /// Whether the job is due, but waits for a place of its concurrency key.
+    pub blocked: bool,
+    /// The oldest job that has one of those places. A blocked job has none for a moment if only the next sweep will admit it.
+    pub blocked_by: Option<JobId>,
 }
 
 impl JobRow {

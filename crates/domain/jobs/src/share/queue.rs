@@ -14,6 +14,8 @@ pub(super) struct QueueShares {
     pub(super) name: QueueName,
     /// Number of claimed jobs beyond the queue that has had the fewest.
     pub(super) pass: u64,
+    /// Whether the queue's rate allowed no job in the last claim.
+    pub(super) is_held_back: bool,
     priorities: [QueuePriority; 10],
 }
 
@@ -46,6 +48,7 @@ impl QueueShares {
         Self {
             name,
             pass: 0,
+            is_held_back: false,
             priorities: Default::default(),
         }
     }

@@ -4,6 +4,7 @@ use proptest::prelude::*;
 use stanchion_kernel::Timestamp;
 
 use super::*;
+use crate::backend::Throttled;
 use crate::model::Priority;
 
 const README: &str = include_str!("../../README.md");
@@ -17,6 +18,8 @@ type Source = (QueueName, Priority);
 struct Queues {
     /// Times from which the waiting jobs could be claimed.
     waiting: HashMap<Source, VecDeque<Duration>>,
+    /// Tokens of the queues that have a rate.
+    tokens: HashMap<QueueName, usize>,
     now: Duration,
 }
 
@@ -54,7 +57,7 @@ impl Queues {
         }
     }
 
-    fn claim(&mut self, request: &Request) -> Vec<Claimed> {
+    fn claim(&mut self, request: &Request) -> Batch {
         let mut claimed = Vec::new();
         for quota in &request.quotas {
             let source = (quota.queue.clone(), quota.priority);
@@ -62,7 +65,12 @@ impl Queues {
                 continue;
             };
             let room = (request.max_jobs as usize - claimed.len()).min(quota.jobs as usize);
-            let jobs = waiting.drain(..room.min(waiting.len()));
+            let mut count = room.min(waiting.len());
+            if let Some(tokens) = self.tokens.get_mut(&quota.queue) {
+                count = count.min(*tokens);
+                *tokens -= count;
+            }
+            let jobs = waiting.drain(..count);
             claimed.extend(jobs.map(|since| Claimed {
                 queue: quota.queue.clone(),
                 priority: quota.priority,
@@ -71,7 +79,15 @@ impl Queues {
                 ..Claimed::example()
             }));
         }
-        claimed
+        let empty = self.tokens.iter().filter(|(_, tokens)| **tokens == 0);
+        let throttled = empty.map(|(queue, _)| Throttled {
+            queue: queue.clone(),
+            next_token: MINUTE,
+        });
+        Batch {
+            jobs: claimed,
+            throttled: throttled.collect(),
+        }
     }
 
     /// Claims up to `max_jobs` jobs, with as many requests as the shares ask for. Returns the sources of the jobs.
@@ -82,7 +98,12 @@ impl Queues {
             let request = shares.request(left, self.now);
             let claimed = self.claim(&request);
             left = shares.record(&request, &claimed, self.now);
-            all.extend(claimed.into_iter().map(|job| (job.queue, job.priority)));
+            all.extend(
+                claimed
+                    .jobs
+                    .into_iter()
+                    .map(|job| (job.queue, job.priority)),
+            );
         }
         all
     }
@@ -90,6 +111,50 @@ impl Queues {
     fn is_empty(&self) -> bool {
         self.waiting.values().all(VecDeque::is_empty)
     }
+}
+
+#[test]
+fn a_queue_with_a_rate_keeps_the_shares_of_its_priorities() {
+    let mut queues = Queues::default();
+    queues.add([source(0, 0), source(0, 9)], 2000, Duration::ZERO);
+    let mut shares = Shares::new(&names(1), Duration::MAX);
+    queues.fill(&mut shares, 1);
+    let mut claimed = Vec::new();
+    for _ in 0..920 {
+        queues.tokens.insert(names(1).remove(0), 1);
+        claimed.extend(queues.fill(&mut shares, 100));
+        assert_eq!(queues.fill(&mut shares, 100), []);
+    }
+    // The weights are 440 and 20.
+    let least_urgent = count(&claimed, &source(0, 9));
+    assert!((38..=42).contains(&least_urgent), "{least_urgent}");
+}
+
+#[test]
+fn a_queue_without_tokens_takes_no_turns_from_others_and_saves_none_up() {
+    let mut queues = Queues::default();
+    queues.add(
+        [source(0, 4), source(1, 4), source(2, 4)],
+        2000,
+        Duration::ZERO,
+    );
+    let mut shares = Shares::new(&names(3), Duration::MAX);
+    queues.fill(&mut shares, 30);
+    queues.tokens.insert(source(0, 4).0, 0);
+    let mut claimed = Vec::new();
+    for _ in 0..100 {
+        // The second queue has a rate too, but a token for each claim.
+        queues.tokens.insert(source(1, 4).0, 1);
+        claimed.extend(queues.fill(&mut shares, 1));
+    }
+    for queue in [1, 2] {
+        let jobs = count(&claimed, &source(queue, 4));
+        assert!((45..=55).contains(&jobs), "{queue}: {jobs}");
+    }
+    queues.tokens.clear();
+    queues.fill(&mut shares, 3);
+    let claimed = queues.fill(&mut shares, 30);
+    assert!(count(&claimed, &source(0, 4)) <= 11, "{claimed:?}");
 }
 
 fn count(claimed: &[Source], source: &Source) -> u64 {

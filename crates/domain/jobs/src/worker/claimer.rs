@@ -13,7 +13,7 @@ use super::attempt::Held;
 use super::capacity::FreeSlots;
 use super::shared::{Shared, Slot};
 use crate::backend::{Holder, Verdict};
-use crate::claims::Claims;
+use crate::claims::{Claims, Supply};
 use crate::ending::{AttemptEnd, StopReason};
 use crate::leases::HeldLeases;
 use crate::model::{Claimed, Fence, LeaseId};
@@ -72,12 +72,14 @@ impl Claimer {
                 continue;
             };
             match self.claim(free).await {
-                Ok(is_filled) => {
+                Ok(supply) => {
                     self.failures = 0;
-                    if !is_filled {
+                    if let Supply::Short { next_token } = supply {
+                        let poll = self.shared.config().poll;
+                        let pause = next_token.map_or(poll, |next_token| next_token.min(poll));
                         self.start_waiting().await;
                         tokio::select! {
-                            _ = self.listener.wait(self.shared.config().poll) => {}
+                            _ = self.listener.wait(pause) => {}
                             // A suspect may fit when a lease has ended.
                             () = self.shared.settled.notified(), if self.has_suspects => {}
                             () = self.stop.cancelled() => {}
@@ -129,8 +131,8 @@ impl Claimer {
         (!self.stop.is_cancelled()).then_some(free)
     }
 
-    /// Claims jobs for the free slots. Returns whether the next claim should follow at once.
-    async fn claim(&mut self, free: FreeSlots) -> Result<bool, StoreError> {
+    /// Claims jobs for the free slots. After [`Supply::Enough`], the next claim should follow at once.
+    async fn claim(&mut self, free: FreeSlots) -> Result<Supply, StoreError> {
         let shared = &self.shared;
         let waiting = &mut self.waiting;
         let claims = Claims {
@@ -150,7 +152,7 @@ impl Claimer {
                 false
             });
             if !waiting.is_empty() {
-                return Ok(true);
+                return Ok(Supply::Enough);
             } else if !self.has_suspects {
                 self.next_search_at = shared.now() + shared.config().maintenance.suspected;
             }

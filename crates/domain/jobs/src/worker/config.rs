@@ -26,7 +26,8 @@ pub struct WorkerConfig {
     /// Interval of the search for expired leases and skipped jobs. Jobs of a dead worker return to the queue within `lease` plus
     /// `scan`.
     pub scan: Duration,
-    /// Interval at which an idle worker looks for jobs, in addition to notifications. It limits how late a delayed job starts.
+    /// Interval at which an idle worker looks for jobs, in addition to notifications. It limits how late a delayed job starts, and
+    /// is also the interval of the [sweep](crate::JobStore::sweep) for blocked jobs.
     pub poll: Duration,
     /// Time for which a busy worker collects free slots before it claims again.
     pub linger: Duration,

@@ -1,4 +1,5 @@
-//! Maintenance that every worker does: deletes old history, returns parked jobs, runs schedules and measures the queues.
+//! Maintenance that every worker does: deletes old history, returns parked jobs, admits blocked ones, runs schedules and measures the
+//! queues.
 
 use std::time::Duration;
 
@@ -30,6 +31,7 @@ pub(super) async fn run(shared: &Shared, schedules: Vec<Schedule>) {
     tokio::join!(
         clean_up(shared),
         requeue_skipped(shared),
+        sweep(shared),
         run_schedules(shared, schedules),
         measure(shared)
     );
@@ -70,6 +72,20 @@ async fn requeue_skipped(shared: &Shared) {
         let requeue = || shared.job_store().requeue_skipped(BATCH);
         log("requeue_skipped", in_batches(requeue).await);
         tokio::time::sleep(shared.config().scan).await;
+    }
+}
+
+/// Admits the blocked jobs that wait for a sweep.
+async fn sweep(shared: &Shared) {
+    loop {
+        let began = shared.now();
+        let sweep = || shared.job_store().sweep(BATCH);
+        let pause = match log("admit", in_batches(sweep).await) {
+            Some(true) => (shared.now() - began).min(shared.config().poll),
+            Some(false) => shared.config().poll,
+            None => shared.config().scan,
+        };
+        tokio::time::sleep(pause).await;
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod actions;
 mod check;
+mod limits;
 mod observer;
 mod paused;
 mod process;
@@ -71,7 +72,8 @@ async fn check(setup: Setup, producer: Arc<Producer>, faults: &[Fault], default:
     let limit = LONG + Duration::from_secs(jobs / LOWEST_JOBS_PER_S);
     setup.observer.all_ended(limit).await;
     let deaths = setup.workers.stop().await;
-    let history = setup.observer.history(producer.expected()).await;
+    let rows = setup.observer.all_jobs().await;
+    let history = observer::history(&rows, producer.expected());
     let took = clock.monotonic().saturating_sub(began);
     eprintln!("{}, {deaths} workers died, {took:?}", history.summary());
     let breaches = history.breaches();
@@ -80,6 +82,8 @@ async fn check(setup: Setup, producer: Arc<Producer>, faults: &[Fault], default:
     }
     assert!(breaches.is_empty(), "{breaches:#?}");
     assert!(history.is_conclusive(), "the faults had no effect");
+    limits::check_keys(&rows);
+    limits::check_rate(&rows);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

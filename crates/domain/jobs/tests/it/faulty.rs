@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_jobs::backend::{
-    Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, Page, QueueDepth,
-    Requeue, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan,
-    ScheduleRow, Summary, Throughput, Verdict,
+    Batch, Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, Page,
+    QueueDepth, Requeue, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample,
+    Scan, ScheduleRow, Summary, Throughput, Verdict,
 };
 use stanchion_jobs::{
-    Claimed, Enqueued, Fence, JobId, JobRow, JobsError, Kind, NewJob, Priority, QueueName,
+    Claimed, Enqueued, Fence, JobId, JobRow, JobsError, Kind, NewJob, Priority, QueueName, Rate,
     Settlement, Worker,
 };
 use stanchion_kernel::Timestamp;
@@ -96,9 +96,9 @@ macro_rules! job_store {
     ($($method:ident($($name:ident: $type:ty),*) -> $result:ty;)*) => {
         #[async_trait]
         impl JobStore for Faulty {
-            async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError> {
+            async fn claim_batch(&self, claim: Claim) -> Result<Batch, StoreError> {
                 fail(&self.faults.claims)?;
-                self.inner.claim(claim).await
+                self.inner.claim_batch(claim).await
             }
 
             async fn renew(&self, heartbeats: Vec<Heartbeat>, lease: Duration) -> Result<Vec<LeaseStatus>, StoreError> {
@@ -158,6 +158,10 @@ job_store! {
     claim_suspected(queues: Vec<QueueName>, holder: Holder) -> Result<Option<Claimed>, StoreError>;
     rescue_within(scope: RescueScope, rules: RescueRules, limit: u32) -> Result<Vec<Rescued>, JobsError>;
     rewind(queues: Vec<(QueueName, Priority)>, limit: u32) -> Result<u64, StoreError>;
+    sweep(limit: u32) -> Result<u64, StoreError>;
+    put_rate(queue: QueueName, rate: Rate) -> Result<bool, StoreError>;
+    delete_rate(queue: QueueName) -> Result<bool, StoreError>;
+    rates() -> Result<Vec<(QueueName, Rate)>, StoreError>;
     run_now(id: JobId) -> Result<bool, StoreError>;
     parked_kinds(queue: QueueName, limit: u32) -> Result<Vec<Kind>, StoreError>;
     prolong(lease: Duration, limit: u32) -> Result<u64, StoreError>;

@@ -26,6 +26,8 @@ mod properties;
 mod rejected;
 mod replication;
 mod rescue;
+mod simulation;
 mod sqlite;
+mod upgrade;
 mod values;
 mod worker;

@@ -9,6 +9,7 @@ mod clocks;
 mod effects;
 pub(crate) mod faults;
 mod leases;
+mod limits;
 mod maintenance_on_postgres;
 mod parked;
 mod remote;
@@ -85,6 +86,10 @@ on_both! {
     alone::a_worker_runs_half_as_many_jobs_beside_suspects,
     alone::repeated_crashes_quarantine_an_input_and_no_other,
     alone::a_suspected_job_that_another_worker_takes_blocks_no_claims,
+    limits::a_tenant_with_many_jobs_leaves_the_workers_to_the_others,
+    limits::a_worker_admits_a_delayed_job,
+    limits::a_worker_wakes_for_each_token,
+    limits::waiting_requests_wake_for_each_token,
     schedules::two_workers_run_a_schedule_once,
     shares::every_priority_gets_its_share_of_the_completions,
     shares::jobs_that_do_not_fit_wait,

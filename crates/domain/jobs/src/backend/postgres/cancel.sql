@@ -15,11 +15,13 @@ WITH given AS MATERIALIZED (
     INSERT INTO stanchion_jobs.history (
         id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
         backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent, unique_key,
-        unique_scope, worker, created_at, run_at, started_at, finished_at, reason, message, attempts, producer
+        unique_scope, worker, created_at, run_at, started_at, finished_at, reason, message, attempts, producer,
+        concurrency_key, concurrency_max
     )
     SELECT id, queue, kind, priority, 'cancelled', args, input, max_attempts, max_lost_leases, timeout_us,
         backoff_base_us, backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent,
-        unique_key, unique_scope, worker, created_at, run_at, started_at, clock_timestamp(), 'cancelled', NULL, attempts, producer
+        unique_key, unique_scope, worker, created_at, CASE WHEN run_at = '3000-01-01Z' THEN concurrency_since ELSE run_at END,
+        started_at, clock_timestamp(), 'cancelled', NULL, attempts, producer, concurrency_key, concurrency_max
     FROM ended
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING ended AS e

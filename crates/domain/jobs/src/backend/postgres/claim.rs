@@ -8,9 +8,12 @@ use time::OffsetDateTime;
 
 use super::convert::{committed, level};
 use super::scan_ranges::{End, Index, OVERLAP, Position, QueuePriority, SkippedRange};
+use crate::backend::bucket::Bucket;
 use crate::backend::ending::verdicts;
 use crate::backend::row::{self, Columns};
-use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, micros};
+use crate::backend::{
+    Batch, Claim, Heartbeat, Holder, LeaseStatus, Quota, Throttled, Verdict, micros,
+};
 use crate::error::corrupt;
 use crate::model::{Claimed, Fence, JobId, Kind, LeaseId, QueueName};
 
@@ -34,7 +37,7 @@ pub(super) async fn claim(
     claim: &Claim,
     kinds: Option<&[Kind]>,
     starts: &[Position],
-) -> Result<Option<(Vec<Claimed>, Vec<End>)>, StoreError> {
+) -> Result<Option<(Batch, Vec<End>)>, StoreError> {
     let quotas = &claim.quotas;
     let queues: Vec<&str> = quotas.iter().map(|quota| quota.queue.as_str()).collect();
     let levels: Vec<i16> = quotas.iter().map(|quota| level(quota.priority)).collect();
@@ -63,17 +66,22 @@ pub(super) async fn claim(
     let found = Found::read(&rows, claim)?;
     let ends = quotas.iter().filter_map(|quota| found.end(quota));
     let ends = ends.collect();
-    Ok(Some((found.jobs, ends)))
+    let batch = Batch {
+        jobs: found.jobs,
+        throttled: found.throttled,
+    };
+    Ok(Some((batch, ends)))
 }
 
 /// Result of a claim.
 struct Found {
     jobs: Vec<Claimed>,
+    throttled: Vec<Throttled>,
     /// Jobs from the index of returned jobs. They say nothing about the end of the scan.
     returned: HashSet<JobId>,
     /// Whether quotas may have been cut: by the limit of the claim, or by suspects in the queue or at the worker.
     is_cut: bool,
-    claimed_at: Timestamp,
+    searched_at: Timestamp,
 }
 
 impl Found {
@@ -83,9 +91,10 @@ impl Found {
         let has_suspected: bool = first.try_get("has_suspected")?;
         let mut found = Self {
             jobs: Vec::with_capacity(rows.len()),
+            throttled: Vec::new(),
             returned: HashSet::new(),
             is_cut: false,
-            claimed_at: Timestamp::from_datetime(first.try_get("claimed_at")?),
+            searched_at: Timestamp::from_datetime(first.try_get("searched_at")?),
         };
         for row in rows {
             let Some(returned) = row.try_get("returned")? else {
@@ -96,6 +105,11 @@ impl Found {
                 found.returned.insert(job.fence.job);
             }
             found.jobs.push(job);
+        }
+        for mut bucket in buckets(first)? {
+            let jobs = found.jobs.iter().filter(|job| job.queue == bucket.queue);
+            bucket.spend(jobs.count());
+            found.throttled.extend(bucket.throttled());
         }
         found.is_cut = has_suspected || found.jobs.len() >= claim.max_jobs as usize;
         Ok(found)
@@ -115,9 +129,10 @@ impl Found {
                 position = position.max(Some(Position { time, id }));
             }
         }
-        let is_complete = !self.is_cut && jobs < quota.jobs;
+        let is_throttled = self.throttled.iter().any(|one| one.queue == quota.queue);
+        let is_complete = !self.is_cut && !is_throttled && jobs < quota.jobs;
         if is_complete {
-            let checked = Position::at(self.claimed_at.saturating_sub(OVERLAP));
+            let checked = Position::at(self.searched_at.saturating_sub(OVERLAP));
             position = position.max(Some(checked));
         }
         position.map(|position| End {
@@ -126,6 +141,29 @@ impl Found {
             is_complete,
         })
     }
+}
+
+/// Reads the buckets of the queues that have a rate, as they were before the claim.
+fn buckets(row: &PgRow) -> Result<Vec<Bucket>, StoreError> {
+    let queues: Option<Vec<&str>> = row.try_get("rated_queues")?;
+    let Some(queues) = queues else {
+        return Ok(Vec::new());
+    };
+    let credits: Vec<i64> = row.try_get("credits_us")?;
+    let intervals: Vec<i64> = row.try_get("intervals_us")?;
+    let bucket = |((queue, credit_us), interval_us)| {
+        Ok(Bucket {
+            queue: QueueName::new(queue).map_err(corrupt)?,
+            credit_us,
+            interval_us,
+        })
+    };
+    queues
+        .into_iter()
+        .zip(credits)
+        .zip(intervals)
+        .map(bucket)
+        .collect()
 }
 
 /// Requeues up to `limit` jobs that claims and rescues have skipped, and returns their number.

@@ -2,9 +2,15 @@
 -- The reservation ends when the oldest job of the worker has run for one lease (at most 10 seconds) or an eighth of the suspect's wait,
 -- whichever is longer. A long job thus stops no worker, and the suspect outwaits jobs of any length. Unless renewed, it ends in a minute.
 -- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
-WITH picked AS MATERIALIZED (
-    SELECT p.id, p.priority, p.run_at, p.group_limit
-    FROM unnest($1::text[]) AS q (queue)
+-- A queue with a rate needs a token.
+WITH rated AS MATERIALIZED (
+    SELECT r.queue::text, bucket.*
+    FROM (SELECT queue FROM stanchion_jobs.rates WHERE queue = ANY ($1::text[]) ORDER BY queue) AS r
+    CROSS JOIN LATERAL stanchion_jobs.lock_rate(r.queue) AS bucket
+    WHERE bucket.credit_us IS NOT NULL
+), picked AS MATERIALIZED (
+    SELECT p.id, q.queue, p.priority, p.run_at, p.group_limit
+    FROM unnest(ARRAY(SELECT unnest($1::text[]) EXCEPT SELECT queue FROM rated WHERE credit_us < interval_us)) AS q (queue)
     CROSS JOIN LATERAL (
         SELECT j.id, j.priority, j.run_at, j.group_limit
         FROM stanchion_jobs.jobs AS j
@@ -14,8 +20,11 @@ WITH picked AS MATERIALIZED (
         FOR UPDATE SKIP LOCKED
     ) AS p
 ), chosen AS MATERIALIZED (
-    SELECT id, stanchion_jobs.room($2, group_limit) > 0 AS fits
-    FROM (SELECT id, group_limit FROM picked ORDER BY priority, run_at, id LIMIT 1) AS first
+    SELECT id, queue, stanchion_jobs.room($2, group_limit) > 0 AS fits
+    FROM (SELECT id, queue, group_limit FROM picked ORDER BY priority, run_at, id LIMIT 1) AS first
+), paid AS MATERIALIZED (
+    SELECT id FROM chosen AS f
+    WHERE coalesce((SELECT stanchion_jobs.take_token(r.queue, r.at_us) FROM rated AS r WHERE r.queue = f.queue AND f.fits), f.fits)
 ), reserved AS (
     UPDATE stanchion_jobs.jobs AS j
     SET reserved_worker = $2, reserved_until = least(
@@ -36,8 +45,8 @@ WITH picked AS MATERIALIZED (
     SET state = 'running', attempt = j.attempt + 1, worker = $2, lease = $3,
         leased_until = clock_timestamp() + $4::bigint * interval '1 microsecond', lease_us = $4, renewed_at = clock_timestamp(),
         started_at = NULL, percent = NULL, progress = NULL, reserved_worker = NULL, reserved_until = NULL
-    FROM chosen AS f
-    WHERE f.fits AND j.id = ANY (ARRAY[f.id])
+    FROM paid AS f
+    WHERE j.id = ANY (ARRAY[f.id])
     RETURNING j.id, j.attempt, j.queue, j.kind, j.priority, j.args, j.input, j.max_attempts, j.max_lost_leases,
         j.timeout_us, j.backoff_base_us, j.backoff_cap_us, j.jitter, j.failures, j.lost_leases, j.traceparent,
         j.published_at, j.created_at, j.run_at, j.unique_key, j.unique_scope,

@@ -17,16 +17,16 @@ WITH held AS MATERIALIZED (
     RETURNING j.id, j.queue, j.kind, j.priority, j.args, j.input, j.max_attempts, j.max_lost_leases, j.timeout_us, j.backoff_base_us,
         j.backoff_cap_us, j.jitter, j.attempt, j.failures, j.lost_leases, j.alone, j.percent, j.progress, j.traceparent, j.unique_key,
         j.unique_scope, j.worker, j.lease, j.lease_us, j.published_at, j.created_at, j.run_at, j.started_at, j.attempts,
-        j.producer, h.result
+        j.producer, h.result, j.concurrency_key, j.concurrency_max
 ), kept AS (
     INSERT INTO stanchion_jobs.history (
         id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
         backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent, unique_key,
-        unique_scope, worker, created_at, run_at, started_at, finished_at, attempts, producer, result
+        unique_scope, worker, created_at, run_at, started_at, finished_at, attempts, producer, result, concurrency_key, concurrency_max
     )
     SELECT id, queue, kind, priority, 'completed', args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
         backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent, unique_key,
-        unique_scope, worker, created_at, run_at, started_at, clock_timestamp(), attempts, producer, result
+        unique_scope, worker, created_at, run_at, started_at, clock_timestamp(), attempts, producer, result, concurrency_key, concurrency_max
     FROM ended
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING ended AS e
@@ -35,5 +35,5 @@ WITH held AS MATERIALIZED (
     DELETE FROM stanchion_jobs.suspects AS s USING ended AS e WHERE e.alone AND s.input = e.input
 )
 SELECT id, attempt, lease, queue, priority, max_attempts, max_lost_leases, timeout_us, backoff_base_us, backoff_cap_us, jitter,
-    failures, published_at, created_at, started_at, lease_us
+    failures, published_at, created_at, started_at, lease_us, concurrency_key IS NOT NULL AS frees_place
 FROM ended

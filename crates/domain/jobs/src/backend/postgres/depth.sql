@@ -82,10 +82,48 @@ CROSS JOIN LATERAL (
     FROM (
         SELECT FROM stanchion_jobs.jobs AS j
         WHERE j.state = 'waiting' AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
-            AND j.run_at > statement_timestamp()
+            AND j.run_at > statement_timestamp() AND j.run_at < '3000-01-01Z'
         LIMIT 2 * $1
     ) AS first
 ) AS later
+UNION ALL
+-- Jobs without a place. The condition on the priority is always true, and reserves their index for these counts.
+SELECT line.state, q.queue, q.priority, count(*), NULL, NULL, statement_timestamp()
+FROM queues AS q
+CROSS JOIN LATERAL (
+    (
+        SELECT 'blocked' AS state FROM stanchion_jobs.jobs AS j
+        WHERE j.run_at = '3000-01-01Z' AND j.priority >= 0 AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
+            AND j.concurrency_since <= statement_timestamp()
+        LIMIT $1
+    )
+    UNION ALL
+    (
+        SELECT 'scheduled' FROM stanchion_jobs.jobs AS j
+        WHERE j.run_at = '3000-01-01Z' AND j.priority >= 0 AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
+            AND j.concurrency_since > statement_timestamp()
+        LIMIT $1
+    )
+) AS line
+GROUP BY line.state, q.queue, q.priority
+UNION ALL
+-- How long the jobs with a place have kept the first of their lines waiting.
+SELECT 'blocking', q.queue, holder.priority, 0,
+    (extract(epoch FROM statement_timestamp() - min(greatest(holder.since, first.since))) * 1000000)::bigint, NULL, statement_timestamp()
+FROM (SELECT DISTINCT queue FROM queues) AS q
+CROSS JOIN LATERAL (
+    SELECT j.priority, j.concurrency_key, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
+    WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.run_at <> '3000-01-01Z'
+    ORDER BY j.concurrency_key
+    LIMIT least($1, 10000)
+) AS holder
+CROSS JOIN LATERAL (
+    SELECT j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
+    WHERE j.queue = q.queue AND j.concurrency_key = holder.concurrency_key AND j.run_at = '3000-01-01Z'
+    ORDER BY j.concurrency_since
+    LIMIT 1
+) AS first
+GROUP BY q.queue, holder.priority
 UNION ALL
 SELECT 'retrying', q.queue, q.priority, (
     SELECT count(*) FROM (
@@ -113,7 +151,8 @@ CROSS JOIN LATERAL (
 GROUP BY d.queue, letters.priority
 UNION ALL
 -- Jobs with a suspected input.
-SELECT CASE WHEN run_at <= statement_timestamp() THEN 'ready' ELSE 'scheduled' END AS state, queue, priority, count(*),
+SELECT CASE WHEN run_at <= statement_timestamp() THEN 'ready' WHEN run_at = '3000-01-01Z' THEN 'blocked' ELSE 'scheduled' END AS state,
+    queue, priority, count(*),
     (extract(epoch FROM statement_timestamp() - min(stanchion_jobs.waiting_since(run_at, attempts))) * 1000000)::bigint,
     NULL, statement_timestamp()
 FROM (SELECT queue, priority, run_at, attempts FROM stanchion_jobs.jobs WHERE state = 'waiting' AND alone LIMIT $1) AS suspected

@@ -1,4 +1,4 @@
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::postgres::{Executor, InTransaction, PgQuery, PgRow, query};
@@ -11,6 +11,8 @@ use crate::model::{Enqueued, JobId, NewJob, RunAt, UniqueScope};
 pub(super) static ENQUEUE: Statement = Statement::new("jobs_enqueue", include_str!("enqueue.sql"));
 pub(super) const OWNERS: &str =
     "SELECT key, job FROM stanchion_jobs.uniques WHERE key = ANY ($1::bytea[])";
+const ADMIT: &str = "SELECT stanchion_jobs.admit($1, $2)";
+const REQUEST_ADMISSION: &str = "INSERT INTO stanchion_jobs.admission_requests (queue, key) SELECT * FROM unnest($1::text[], $2::text[])";
 
 /// Maximum number of attempts to get a unique key that its owner frees at the same time.
 const ATTEMPTS: usize = 5;
@@ -36,8 +38,36 @@ pub(super) fn without_unique_keys(jobs: &[NewJob]) -> Option<(PgQuery, Vec<Enque
     ))
 }
 
+/// Enqueues jobs in a transaction that commits next, and admits those whose concurrency key has a free place.
+pub(super) async fn enqueue_and_admit(
+    tx: &mut dyn InTransaction,
+    jobs: &[NewJob],
+    wait: Wait,
+) -> Result<Vec<Enqueued>, StoreError> {
+    let results = enqueue(tx, jobs, wait).await?;
+    pass_concurrency_keys(tx, ADMIT, jobs).await?;
+    Ok(results)
+}
+
+/// Adds a statement to the next flight, with the queues and concurrency keys of these jobs, unless they have none.
+async fn pass_concurrency_keys(
+    tx: &mut dyn InTransaction,
+    sql: &'static str,
+    jobs: &[NewJob],
+) -> Result<(), StoreError> {
+    let distinct: BTreeSet<(&str, &str)> = jobs
+        .iter()
+        .filter_map(|job| Some((job.queue.as_str(), job.concurrency.as_ref()?.key())))
+        .collect();
+    if !distinct.is_empty() {
+        let (queues, keys): (Vec<&str>, Vec<&str>) = distinct.into_iter().unzip();
+        tx.defer(query(sql).bind(queues).bind(keys).into()).await?;
+    }
+    Ok(())
+}
+
 /// Enqueues jobs in a transaction. Without unique keys, they travel with its next flight.
-pub(super) async fn enqueue(
+async fn enqueue(
     tx: &mut dyn InTransaction,
     jobs: &[NewJob],
     wait: Wait,
@@ -91,8 +121,10 @@ pub(super) async fn enqueue_with_spares(
         }
     }
     if !spares.is_empty() {
-        statement(&spares, &["spare"]).execute(tx).await?;
+        statement(&spares, &["spare"]).execute(&mut *tx).await?;
     }
+    // The transaction may stay open for long, so it locks no concurrency key.
+    pass_concurrency_keys(tx, REQUEST_ADMISSION, jobs).await?;
     Ok(results)
 }
 
@@ -144,6 +176,12 @@ fn statement(jobs: &[&NewJob], features: &[&'static str]) -> PgQuery {
             job.published_at.map(Timestamp::to_datetime)
         }))
         .bind(all(jobs, |job| job.producer.clone()))
+        .bind(all(jobs, |job| {
+            job.concurrency.as_ref().map(|limit| limit.key().to_owned())
+        }))
+        .bind(all(jobs, |job| {
+            job.concurrency.as_ref().map(|limit| i32::from(limit.max()))
+        }))
 }
 
 fn all<C>(jobs: &[&NewJob], of: impl Fn(&NewJob) -> C) -> Vec<C> {

@@ -1,4 +1,5 @@
 -- Requeues dead letters. A quarantined input stays suspected, but its crashes are reset to one.
+-- A job with a concurrency key goes to the end of the key's line.
 -- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
 WITH given AS (
     SELECT g.* FROM unnest($1::uuid[], $2::text[], $3::bytea[]) AS g (id, args, input)
@@ -9,12 +10,17 @@ WITH given AS (
 ), made AS (
     INSERT INTO stanchion_jobs.jobs (
         id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
-        backoff_cap_us, jitter, attempt, alone, traceparent, unique_key, unique_scope, worker, created_at, run_at, attempts, producer
+        backoff_cap_us, jitter, attempt, alone, traceparent, unique_key, unique_scope, worker, created_at, run_at, attempts, producer,
+        concurrency_key, concurrency_max, concurrency_since
     )
     SELECT id, queue, kind, priority, 'waiting', new_args, new_input, max_attempts, max_lost_leases, timeout_us,
         backoff_base_us, backoff_cap_us, jitter, attempt, reason = 'poison', traceparent, unique_key, unique_scope, worker,
-        created_at, statement_timestamp(), attempts, producer
+        created_at, CASE WHEN concurrency_key IS NULL THEN statement_timestamp() ELSE '3000-01-01Z' END, attempts, producer,
+        concurrency_key, concurrency_max, CASE WHEN concurrency_key IS NOT NULL THEN statement_timestamp() END
     FROM revived
+), requested AS (
+    INSERT INTO stanchion_jobs.admission_requests (queue, key)
+    SELECT DISTINCT queue, concurrency_key FROM revived WHERE concurrency_key IS NOT NULL
 ), taken AS (
     INSERT INTO stanchion_jobs.uniques AS u (key, job)
     SELECT unique_key, id FROM revived WHERE unique_key IS NOT NULL AND unique_scope < $4 ORDER BY unique_key

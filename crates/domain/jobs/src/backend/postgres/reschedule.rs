@@ -12,6 +12,7 @@ use crate::model::{JobId, Kind, Priority, QueueName};
 pub(super) const REWIND_LEASES: &str = include_str!("rewind_leases.sql");
 pub(super) const REWIND_WAITING: &str = include_str!("rewind_waiting.sql");
 pub(super) const RUN_NOW: &str = include_str!("run_now.sql");
+const SWEEP: &str = "SELECT stanchion_jobs.sweep($1)";
 pub(super) const PARKED_KINDS: &str = "SELECT DISTINCT kind::text FROM stanchion_jobs.jobs WHERE state = 'parked' AND queue = $1 LIMIT $2";
 
 pub(super) async fn rewind(
@@ -34,8 +35,14 @@ pub(super) async fn rewind(
 }
 
 pub(super) async fn run_now(connection: &mut dyn Executor, id: JobId) -> Result<bool, StoreError> {
-    let query = query(RUN_NOW).bind(id.0);
-    Ok(committed(query.execute(connection).await)? > 0)
+    let query = query_scalar(RUN_NOW).bind(id.0);
+    committed(query.fetch_one(connection).await)
+}
+
+pub(super) async fn sweep(connection: &mut dyn Executor, limit: u32) -> Result<u64, StoreError> {
+    let query = query_scalar(SWEEP).bind(i64::from(limit));
+    let requests: i64 = committed(query.fetch_one(connection).await)?;
+    Ok(requests.unsigned_abs())
 }
 
 pub(super) async fn parked_kinds(

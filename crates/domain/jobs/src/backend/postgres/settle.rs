@@ -2,7 +2,9 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Timestamp, Uuid};
-use stanchion_store::postgres::{Executor, InTransaction, query, query_as, query_scalar, script};
+use stanchion_store::postgres::{
+    Executor, InTransaction, PgRow, query, query_as, query_scalar, script,
+};
 use stanchion_store::{Statement, StoreError};
 use tracing::field::display;
 
@@ -34,44 +36,76 @@ const MAX_SPLITTING: Duration = Duration::from_secs(1);
 /// Maximum number of attempts to cancel a job that other calls change at the same time.
 const CANCEL_ATTEMPTS: usize = 10;
 
+/// Results of a call that ends attempts.
+pub(super) struct Settled<T> {
+    pub(super) results: Vec<T>,
+    /// Whether a job with a concurrency key has ended, so that the next one may be ready.
+    pub(super) frees_place: bool,
+}
+
+impl<T> Settled<T> {
+    fn read(
+        rows: &[PgRow],
+        result: impl Fn(&PgRow) -> Result<T, StoreError>,
+    ) -> Result<Self, StoreError> {
+        let mut frees_place = false;
+        let mut results = Vec::with_capacity(rows.len());
+        for row in rows {
+            let is_freed: bool = row.try_get("frees_place")?;
+            frees_place |= is_freed;
+            results.push(result(row)?);
+        }
+        Ok(Self {
+            results,
+            frees_place,
+        })
+    }
+}
+
 /// Ends attempts, and returns one verdict for each settlement.
 pub(super) async fn settle(
     connection: &mut dyn Executor,
     settlements: Vec<Settlement>,
-) -> Result<Vec<Verdict>, StoreError> {
+) -> Result<Settled<Verdict>, StoreError> {
     let (fences, mut endings) = by_fence(settlements)?;
-    let mut valid = apply(&mut *connection, &endings, false).await?;
+    let first = apply(&mut *connection, &endings, false).await?;
     // If a cancellation was requested while the statement waited for the job, only a new statement sees it.
-    let done: HashSet<Fence> = valid.iter().copied().collect();
+    let done: HashSet<Fence> = first.results.iter().copied().collect();
     endings.retain(|ending| !ending.state.is_final() && !done.contains(&ending.fence));
-    valid.extend(apply(connection, &endings, false).await?);
-    Ok(verdicts(&fences, valid))
+    let second = apply(connection, &endings, false).await?;
+    Ok(Settled {
+        results: verdicts(&fences, done.into_iter().chain(second.results)),
+        frees_place: first.frees_place || second.frees_place,
+    })
 }
 
 /// Ends the attempts whose jobs are not locked. The others have no verdict.
 pub(super) async fn try_settle(
     connection: &mut dyn Executor,
     settlements: Vec<Settlement>,
-) -> Result<Vec<Option<Verdict>>, StoreError> {
+) -> Result<Settled<Option<Verdict>>, StoreError> {
     let (fences, endings) = by_fence(settlements)?;
     let valid = apply(&mut *connection, &endings, true).await?;
     let mut locked = HashSet::new();
-    if valid.len() < endings.len() {
+    if valid.results.len() < endings.len() {
         // The statement has skipped every attempt that is still running. After an error here, the others have ended nevertheless.
         let running = super::read::running(connection, &fences).await;
         let running = running.map_err(|error| StoreError::CommitUnknown(error.to_string()))?;
         locked.extend(running.iter().map(|attempt| attempt.fence));
     }
-    let verdicts = verdicts(&fences, valid).into_iter().zip(&fences);
+    let verdicts = verdicts(&fences, valid.results).into_iter().zip(&fences);
     let verdict = |(verdict, fence)| (!locked.contains(fence)).then_some(verdict);
-    Ok(verdicts.map(verdict).collect())
+    Ok(Settled {
+        results: verdicts.map(verdict).collect(),
+        frees_place: valid.frees_place,
+    })
 }
 
 /// Completes the jobs that are not locked, and returns their attempts.
 pub(super) async fn complete(
     connection: &mut dyn Executor,
     mut reports: Vec<CompletionReport>,
-) -> Result<Vec<RunningAttempt>, StoreError> {
+) -> Result<Settled<RunningAttempt>, StoreError> {
     reports.sort_by_key(|report| report.fence);
     reports.dedup_by_key(|report| report.fence);
     let (ids, attempts, leases) = columns(reports.iter().map(|report| report.fence));
@@ -92,7 +126,7 @@ pub(super) async fn complete(
         .bind(queues)
         .bind(kept_scope(State::Completed));
     let rows = committed(query.fetch_all(connection).await)?;
-    rows.iter().map(row::running).collect()
+    Settled::read(&rows, row::running)
 }
 
 /// Applies the changes to jobs that [`expired`] has locked. A job that the database rejects is postponed, and so are the other jobs of
@@ -146,9 +180,9 @@ async fn apply(
     connection: &mut dyn Executor,
     endings: &[Ending],
     skip_locked: bool,
-) -> Result<Vec<Fence>, StoreError> {
+) -> Result<Settled<Fence>, StoreError> {
     if endings.is_empty() {
-        return Ok(Vec::new());
+        return Settled::read(&[], row::fence);
     }
     let requeues = endings.iter().any(|ending| !ending.state.is_final());
     let dead = endings.iter().any(|ending| ending.state == State::Dead);
@@ -180,7 +214,7 @@ async fn apply(
         .bind(all(endings, |ending| ending.result.clone()))
         .bind(kept_scope(State::Cancelled));
     let rows = committed(query.fetch_all(connection).await)?;
-    rows.iter().map(row::fence).collect()
+    Settled::read(&rows, row::fence)
 }
 
 fn all<C>(endings: &[Ending], of: impl Fn(&Ending) -> C) -> Vec<C> {

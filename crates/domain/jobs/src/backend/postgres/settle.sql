@@ -1,5 +1,6 @@
 -- Ends attempts. Final jobs move to the history, the others are requeued. Jobs without a valid fence do not change.
 -- The attempt is recorded unless it completed the job. A job with a requested cancellation is cancelled instead of requeued.
+-- The trigger `pass_on_places` admits the successors of final jobs.
 -- Poison counts as a crash only if the attempt had started.
 -- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
 -- Subqueries hide the length of the arrays. Otherwise the planner may read the whole table if its statistics say that it is empty.
@@ -27,12 +28,13 @@ WITH given AS (
         j.progress, j.traceparent, j.unique_key, j.unique_scope, j.worker, j.lease, j.created_at, j.run_at,
         j.started_at, j.attempts, g.state IN ('waiting', 'parked') AS is_cancelled, g.state, g.is_failure, g.is_lost,
         g.reason, g.message, g.is_crash AND (g.reason <> 'poison' OR j.started_at IS NOT NULL) AS is_crash, g.crashes,
-        g.clears_input, g.kept_scope, j.producer, g.result
+        g.clears_input, g.kept_scope, j.producer, g.result, j.concurrency_key, j.concurrency_max
 ), kept AS (
     INSERT INTO stanchion_jobs.history (
         id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
         backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent, unique_key,
-        unique_scope, worker, created_at, run_at, started_at, finished_at, reason, message, attempts, producer, result
+        unique_scope, worker, created_at, run_at, started_at, finished_at, reason, message, attempts, producer, result,
+        concurrency_key, concurrency_max
     )
     SELECT id, queue, kind, priority, CASE WHEN is_cancelled THEN 'cancelled' ELSE state END, args, input, max_attempts,
         max_lost_leases, timeout_us, backoff_base_us, backoff_cap_us, jitter, attempt, failures + is_failure::integer,
@@ -41,7 +43,7 @@ WITH given AS (
         CASE WHEN reason IS NULL THEN attempts ELSE stanchion_jobs.with_attempt(
             attempts, attempt, worker, started_at, clock_timestamp(), reason, message
         ) END,
-        producer, result
+        producer, result, concurrency_key, concurrency_max
     FROM ended
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING ended AS e
@@ -72,9 +74,9 @@ WITH given AS (
         AND g.state IN ('waiting', 'parked') AND NOT j.cancel_requested --? requeues
     RETURNING j.id, j.attempt, g.lease, j.input, old.alone, g.is_crash, g.crashes, g.clears_input --? requeues
 ), settled AS (
-    SELECT id, attempt, lease, input, alone, is_crash, crashes, clears_input FROM ended
+    SELECT id, attempt, lease, input, alone, is_crash, crashes, clears_input, concurrency_key IS NOT NULL AS frees_place FROM ended
     UNION ALL --? requeues
-    SELECT id, attempt, lease, input, alone, is_crash, crashes, clears_input FROM requeued --? requeues
+    SELECT id, attempt, lease, input, alone, is_crash, crashes, clears_input, false FROM requeued --? requeues
 ), suspected AS (
     INSERT INTO stanchion_jobs.suspects AS s (input, crashes, last_at)
     SELECT input, greatest(sum(crashes), 1), clock_timestamp()
@@ -85,4 +87,4 @@ WITH given AS (
     DELETE FROM stanchion_jobs.suspects AS s USING settled AS t
     WHERE t.alone AND t.clears_input AND s.input = t.input
 )
-SELECT id, attempt, lease FROM settled
+SELECT id, attempt, lease, frees_place FROM settled

@@ -1,5 +1,5 @@
--- Counts ended jobs by queue. Each state has an index in the order of time. Delayed jobs and dead letters are no load, so their
--- cancellations do not count.
+-- Counts ended jobs by queue. Each state has an index in the order of time. Delayed jobs, blocked jobs and dead letters are no
+-- load, so their cancellations do not count.
 SELECT queue,
     count(*) FILTER (WHERE served) AS served,
     coalesce(
@@ -22,7 +22,8 @@ FROM (
     )
     UNION ALL
     (
-        SELECT queue, started_at, finished_at, CASE WHEN reason = 'cancelled' AND run_at <= finished_at THEN false END
+        SELECT queue, started_at, finished_at,
+            CASE WHEN reason = 'cancelled' AND run_at <= finished_at AND concurrency_key IS NULL THEN false END
         FROM stanchion_jobs.history
         WHERE state <> 'completed' AND state = 'cancelled' AND finished_at > $1 AND finished_at <= $2
         ORDER BY finished_at

@@ -1,11 +1,14 @@
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension as _, Row};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 
+use super::rates;
+use crate::backend::bucket::Bucket;
 use crate::backend::row::Columns;
-use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, micros};
+use crate::backend::{Batch, Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, micros};
 use crate::error::corrupt;
 use crate::model::{Claimed, Fence, InputHash, JobId, QueueName, UniqueScope};
 
@@ -36,31 +39,43 @@ pub(super) fn claim(
     connection: &Connection,
     now: Timestamp,
     claim: &Claim,
-) -> Result<Vec<Claimed>, StoreError> {
-    let mut claimed = Vec::new();
+) -> Result<Batch, StoreError> {
     let mut reserved = connection.prepare_cached(RESERVED)?;
     if reserved.exists((claim.holder.worker.as_str(), now.as_micros()))? {
-        return Ok(claimed);
+        return Ok(Batch::default());
     }
     // Usually there are none, and the inputs need not be looked up.
     let has_suspected = connection
         .prepare_cached(HAS_SUSPECTED_INPUTS)?
         .exists([])?;
     let max_jobs = claim.max_jobs.min(room(connection, &claim.holder, None)?);
+    let queues: BTreeSet<&QueueName> = claim.quotas.iter().map(|quota| &quota.queue).collect();
+    let mut buckets = Vec::new();
+    for queue in queues {
+        buckets.extend(rates::bucket(connection, now, queue)?);
+    }
+    let mut jobs = Vec::new();
     for quota in &claim.quotas {
-        let room = max_jobs.saturating_sub(u32::try_from(claimed.len()).unwrap_or(u32::MAX));
-        for (id, input) in ready(connection, now, quota, room)? {
+        let bucket = buckets.iter_mut().find(|one| one.queue == quota.queue);
+        let tokens = bucket.as_deref().map_or(u32::MAX, Bucket::tokens);
+        let earlier = jobs.len();
+        let room = max_jobs.saturating_sub(u32::try_from(earlier).unwrap_or(u32::MAX));
+        for (id, input) in ready(connection, now, quota, room.min(tokens))? {
             if has_suspected && crashes(connection, input)?.is_some() {
                 connection
                     .prepare_cached(SET_ASIDE)?
                     .execute([id.as_bytes()])?;
             } else {
                 let started = claim.starts.then_some(now);
-                claimed.push(take(connection, now, &claim.holder, started, (id, 0))?);
+                jobs.push(take(connection, now, &claim.holder, started, (id, 0))?);
             }
         }
+        if let Some(bucket) = bucket {
+            rates::spend(connection, now, bucket, jobs.len() - earlier)?;
+        }
     }
-    Ok(claimed)
+    let throttled = buckets.into_iter().filter_map(Bucket::throttled).collect();
+    Ok(Batch { jobs, throttled })
 }
 
 /// Returns the number of further leases that a worker may get: suspects with this group limit, or other jobs.
@@ -115,6 +130,9 @@ pub(super) fn claim_suspected(
 ) -> Result<Option<Claimed>, StoreError> {
     let mut firsts: Vec<Suspect> = Vec::new();
     for queue in queues {
+        if rates::bucket(connection, now, queue)?.is_some_and(|bucket| bucket.tokens() == 0) {
+            continue;
+        }
         let mut suspected = connection.prepare_cached(SUSPECTED)?;
         let found = suspected.query_row((queue.as_str(), now.as_micros()), |row| {
             Suspect::try_from(row)
@@ -135,6 +153,9 @@ pub(super) fn claim_suspected(
     let input = InputHash(input);
     let crashes = crashes(connection, input)?.unwrap_or_default();
     let claimed = take(connection, now, holder, None, (id, crashes))?;
+    if let Some(mut bucket) = rates::bucket(connection, now, &claimed.queue)? {
+        rates::spend(connection, now, &mut bucket, 1)?;
+    }
     Ok(Some(claimed))
 }
 

@@ -51,14 +51,40 @@ SELECT 'scheduled', l.queue, l.priority, (
     SELECT count(*) FROM (
         SELECT 1 FROM stanchion_jobs_jobs AS j
         WHERE j.state = 'waiting' AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority
-            AND j.run_at_us > :now
+            AND j.run_at_us > :now AND j.run_at_us < 32503680000000000
         LIMIT 2 * :count_to
     )
 ), NULL
 FROM lanes AS l
 WHERE l.queue IS NOT NULL
 UNION ALL
-SELECT CASE WHEN run_at_us <= :now THEN 'ready' ELSE 'scheduled' END AS state, queue, priority, count(*),
+-- Jobs without a place, by the range in which they are due.
+SELECT due.column1, l.queue, l.priority, (
+    SELECT count(*) FROM (
+        SELECT 1 FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
+        WHERE j.run_at_us = 32503680000000000 AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority
+            AND j.concurrency_since_us BETWEEN due.column2 AND due.column3
+        LIMIT :count_to
+    )
+), NULL
+FROM lanes AS l, (VALUES ('blocked', 0, :now), ('scheduled', :now + 1, 32503680000000000)) AS due
+WHERE l.queue IS NOT NULL
+UNION ALL
+-- How long the jobs with a place have kept the first of their lines waiting.
+SELECT 'blocking', holder.queue, holder.priority, 0, :now - min(max(holder.concurrency_since_us, (
+    SELECT min(j.concurrency_since_us) FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_lines
+    WHERE j.queue = holder.queue AND j.concurrency_key = holder.concurrency_key AND j.run_at_us = 32503680000000000
+)))
+FROM (SELECT DISTINCT queue FROM lanes) AS q
+CROSS JOIN stanchion_jobs_jobs AS holder ON holder.id IN (
+    SELECT j.id FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_places
+    WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.run_at_us <> 32503680000000000
+    LIMIT min(:count_to, 10000)
+)
+GROUP BY holder.queue, holder.priority
+UNION ALL
+SELECT CASE WHEN run_at_us <= :now THEN 'ready' WHEN run_at_us = 32503680000000000 THEN 'blocked' ELSE 'scheduled' END AS state,
+    queue, priority, count(*),
     :now - min(max(run_at_us, coalesce(CAST(unixepoch(attempts ->> '$[#-1].ended_at', 'subsec') * 1000000 AS INTEGER), 0)))
 FROM (SELECT queue, priority, run_at_us, attempts FROM stanchion_jobs_jobs WHERE state = 'waiting' AND alone = 1 LIMIT :count_to)
 GROUP BY state, queue, priority

@@ -2,8 +2,9 @@ use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 
+use super::admission::admit;
 use crate::backend::{jitter, micros};
-use crate::model::{Enqueued, JobId, NewJob, RunAt, Traceparent};
+use crate::model::{Concurrency, Enqueued, JobId, NewJob, RunAt, Traceparent};
 
 const INSERT: &str = include_str!("insert.sql");
 pub(super) const KEY_OWNER: &str = "SELECT job FROM stanchion_jobs_uniques WHERE key = ?1";
@@ -53,7 +54,12 @@ fn insert(connection: &Connection, now: Timestamp, job: &NewJob) -> Result<Enque
             run_at(job.run_at, now).as_micros(),
             job.published_at.map(Timestamp::as_micros),
             job.producer,
+            job.concurrency.as_ref().map(Concurrency::key),
+            job.concurrency.as_ref().map(Concurrency::max),
         ])?;
+    if let Some(concurrency) = &job.concurrency {
+        admit(connection, now, job.queue.as_str(), concurrency.key())?;
+    }
     Ok(Enqueued::New(job.id))
 }
 

@@ -2,6 +2,7 @@ use rusqlite::{Connection, OptionalExtension as _, ToSql};
 use stanchion_kernel::Timestamp;
 use stanchion_store::{Statement, StoreError};
 
+use super::admission::admit_key_of;
 use super::claim::FREE_KEY;
 use super::settle::{free_key, unique};
 use crate::backend::ending::kept_scope;
@@ -132,5 +133,5 @@ fn requeue_letter(
         .prepare_cached(RETAKE_KEY)?
         .execute((id, kept_scope(State::Dead)))?;
     connection.prepare_cached(DELETE_ENDED)?.execute([id])?;
-    Ok(())
+    admit_key_of(connection, now, job.id)
 }

@@ -24,22 +24,31 @@ pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
 pub(super) const RUNNING: &str = include_str!("running.sql");
 pub(super) const HOLDERS: &str = "SELECT worker, count(*) FROM stanchion_jobs_jobs WHERE state = 'running' AND worker IS NOT NULL GROUP BY worker ORDER BY worker";
 
-pub(super) fn job(connection: &Connection, id: JobId) -> Result<Option<JobRow>, StoreError> {
-    let mut jobs = find(connection, &Search::one(id))?;
+pub(super) fn job(
+    connection: &Connection,
+    now: Timestamp,
+    id: JobId,
+) -> Result<Option<JobRow>, StoreError> {
+    let mut jobs = find(connection, now, &Search::one(id))?;
     Ok(jobs.pop())
 }
 
 pub(super) fn page(
     connection: &Connection,
+    now: Timestamp,
     filter: &Filter,
     before: Option<JobId>,
     limit: u32,
 ) -> Result<Page, StoreError> {
     let search = Search::page(filter, before, limit);
-    Ok(paged(find(connection, &search)?, limit))
+    Ok(paged(find(connection, now, &search)?, limit))
 }
 
-fn find(connection: &Connection, search: &Search) -> Result<Vec<JobRow>, StoreError> {
+fn find(
+    connection: &Connection,
+    now: Timestamp,
+    search: &Search,
+) -> Result<Vec<JobRow>, StoreError> {
     let mut jobs = Vec::new();
     for (statement, is_included) in [
         (&UNFINISHED, search.includes_unfinished()),
@@ -48,7 +57,7 @@ fn find(connection: &Connection, search: &Search) -> Result<Vec<JobRow>, StoreEr
         if is_included {
             let rendered = statement.sqlite(&search.features());
             let mut statement = connection.prepare_cached(rendered.sql)?;
-            bind(&mut statement, rendered, search)?;
+            bind(&mut statement, rendered, now, search)?;
             let mut rows = statement.raw_query();
             while let Some(row) = rows.next()? {
                 jobs.push(row::job(row)?);
@@ -62,6 +71,7 @@ fn find(connection: &Connection, search: &Search) -> Result<Vec<JobRow>, StoreEr
 fn bind(
     statement: &mut rusqlite::Statement<'_>,
     rendered: Rendered,
+    now: Timestamp,
     search: &Search,
 ) -> Result<(), StoreError> {
     let filter = &search.filter;
@@ -82,6 +92,7 @@ fn bind(
             "reason" => &filter.reason.map(Reason::as_str),
             "input" => &filter.input.map(|input| input.0),
             "limit" => &search.limit,
+            "now" => &now.as_micros(),
             other => return Err(corrupt(format!("unknown parameter `{other}`"))),
         };
         statement.raw_bind_parameter(at, value)?;

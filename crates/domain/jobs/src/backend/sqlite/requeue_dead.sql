@@ -1,10 +1,12 @@
+-- A job with a concurrency key goes to the end of the key's line.
 INSERT INTO stanchion_jobs_jobs (
     id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, alone, traceparent, unique_key, unique_scope, worker, created_at_us, run_at_us,
-    attempts, producer
+    attempts, producer, concurrency_key, concurrency_max, concurrency_since_us
 )
 SELECT id, queue, kind, priority, 'waiting', ?2, ?3, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
-    backoff_cap_us, jitter, attempt, reason = 'poison', traceparent, unique_key, unique_scope, worker, created_at_us, ?4,
-    attempts, producer
+    backoff_cap_us, jitter, attempt, reason = 'poison', traceparent, unique_key, unique_scope, worker, created_at_us,
+    iif(concurrency_key IS NULL, ?4, 32503680000000000), attempts, producer, concurrency_key, concurrency_max,
+    iif(concurrency_key IS NULL, NULL, ?4)
 FROM stanchion_jobs_history
 WHERE id = ?1

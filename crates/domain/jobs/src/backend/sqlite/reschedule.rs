@@ -4,13 +4,14 @@ use rusqlite::Connection;
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
 
+use super::admission::admit_key_of;
 use crate::backend::job_store::MAX_LEAD;
 use crate::error::corrupt;
 use crate::model::{JobId, Kind, Priority, QueueName};
 
 pub(super) const REWIND_LEASES: &str = include_str!("rewind_leases.sql");
 pub(super) const REWIND_WAITING: &str = include_str!("rewind_waiting.sql");
-pub(super) const RUN_NOW: &str = "UPDATE stanchion_jobs_jobs SET run_at_us = min(run_at_us, ?2) WHERE id = ?1 AND state = 'waiting'";
+pub(super) const RUN_NOW: &str = include_str!("run_now.sql");
 pub(super) const PARKED_KINDS: &str =
     "SELECT DISTINCT kind FROM stanchion_jobs_jobs WHERE state = 'parked' AND queue = ?1 LIMIT ?2";
 
@@ -37,7 +38,9 @@ pub(super) fn run_now(
     id: JobId,
 ) -> Result<bool, StoreError> {
     let mut run_now = connection.prepare_cached(RUN_NOW)?;
-    Ok(run_now.execute((id.0.as_bytes(), now.as_micros()))? > 0)
+    let is_due = run_now.execute((id.0.as_bytes(), now.as_micros()))? > 0;
+    admit_key_of(connection, now, id)?;
+    Ok(is_due)
 }
 
 pub(super) fn parked_kinds(

@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension as _, Row, named_params};
@@ -5,6 +6,7 @@ use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
 use stanchion_store::feed::{Change, Kind as ChangeKind, append_sqlite};
 
+use super::admission::{Key, admit};
 use super::claim::{FREE_KEY, columns, renew};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
 use crate::backend::page::sorted;
@@ -16,8 +18,8 @@ use crate::error::corrupt;
 use crate::model::{Attempt, Fence, JobId, Kind, QueueName, Reason, Settlement};
 use crate::states::{Event, State};
 
-pub(super) const VALID: &str = "SELECT input, alone, cancel_requested, unique_key, unique_scope, started_at_us IS NOT NULL FROM stanchion_jobs_jobs
-    WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
+pub(super) const VALID: &str = "SELECT input, alone, cancel_requested, unique_key, unique_scope, started_at_us IS NOT NULL, queue, concurrency_key
+    FROM stanchion_jobs_jobs WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
 pub(super) const END_JOB: &str = include_str!("end_job.sql");
 pub(super) const DELETE_JOB: &str = "DELETE FROM stanchion_jobs_jobs WHERE id = ?1";
 pub(super) const REQUEUE: &str = include_str!("requeue.sql");
@@ -32,8 +34,7 @@ const RECORD_GROUPS: &str = include_str!("record_groups.sql");
 pub(super) const PROLONG: &str = include_str!("prolong.sql");
 pub(super) const UNPARK: &str = "UPDATE stanchion_jobs_jobs SET state = 'waiting'
     WHERE id IN (SELECT id FROM stanchion_jobs_jobs WHERE state = 'parked' AND kind = ?1 AND queue = ?2 LIMIT ?3)";
-pub(super) const STATE: &str =
-    "SELECT state, unique_key, unique_scope FROM stanchion_jobs_jobs WHERE id = ?1";
+pub(super) const STATE: &str = "SELECT state, unique_key, unique_scope, queue, concurrency_key FROM stanchion_jobs_jobs WHERE id = ?1";
 pub(super) const END_STATE: &str = "SELECT state FROM stanchion_jobs_history WHERE id = ?1";
 pub(super) const REQUEST_CANCEL: &str =
     "UPDATE stanchion_jobs_jobs SET cancel_requested = 1 WHERE id = ?1";
@@ -45,28 +46,30 @@ struct HeldJob {
     cancel_requested: bool,
     unique: Unique,
     has_started: bool,
+    concurrency_key: Option<Key>,
 }
 
 /// A unique key with the number of its scope.
 type Unique = Option<([u8; 32], i16)>;
 
-/// Ends attempts, and returns one verdict for each settlement.
+/// Ends attempts. Returns one verdict for each settlement, and whether a blocked job got a place.
 pub(super) fn settle(
     connection: &Connection,
     now: Timestamp,
     settlements: Vec<Settlement>,
-) -> Result<Vec<Verdict>, StoreError> {
+) -> Result<(Vec<Verdict>, bool), StoreError> {
     let (fences, endings) = by_fence(settlements)?;
-    let valid = apply(connection, now, &endings)?;
-    Ok(verdicts(&fences, valid))
+    let (valid, has_admitted) = apply(connection, now, &endings)?;
+    Ok((verdicts(&fences, valid), has_admitted))
 }
 
-/// Applies the endings whose fences are valid, and returns those fences.
+/// Applies the endings whose fences are valid. Returns those fences, and whether a blocked job got a place.
 fn apply(
     connection: &Connection,
     now: Timestamp,
     endings: &[Ending],
-) -> Result<Vec<Fence>, StoreError> {
+) -> Result<(Vec<Fence>, bool), StoreError> {
+    let mut freed = BTreeSet::new();
     let mut applied = Vec::with_capacity(endings.len());
     for ending in endings {
         let Some(job) = held_job(connection, &ending.fence)? else {
@@ -74,10 +77,12 @@ fn apply(
         };
         if ending.state.is_final() {
             end(connection, now, ending, ending.reason, job.unique)?;
+            freed.extend(job.concurrency_key);
         } else if job.cancel_requested {
             let cancelled = ending.cancelled();
             let reason = Some(Reason::Cancelled);
             end(connection, now, &cancelled, reason, job.unique)?;
+            freed.extend(job.concurrency_key);
         } else {
             requeue(connection, now, ending)?;
         }
@@ -91,7 +96,11 @@ fn apply(
         }
         applied.push(ending.fence);
     }
-    Ok(applied)
+    let mut has_admitted = false;
+    for (queue, key) in freed {
+        has_admitted |= admit(connection, now, &queue, &key)?;
+    }
+    Ok((applied, has_admitted))
 }
 
 fn held_job(connection: &Connection, fence: &Fence) -> Result<Option<HeldJob>, StoreError> {
@@ -103,6 +112,7 @@ fn held_job(connection: &Connection, fence: &Fence) -> Result<Option<HeldJob>, S
             cancel_requested: row.get(2)?,
             unique: unique(row, 3)?,
             has_started: row.get(5)?,
+            concurrency_key: concurrency_key(row, 6)?,
         })
     });
     Ok(job.optional()?)
@@ -112,6 +122,12 @@ pub(super) fn unique(row: &Row<'_>, at: usize) -> Result<Unique, rusqlite::Error
     let key: Option<_> = row.get(at)?;
     let scope: Option<_> = row.get(at + 1)?;
     Ok(key.zip(scope))
+}
+
+/// Reads the columns `queue` and `concurrency_key`.
+fn concurrency_key(row: &Row<'_>, at: usize) -> Result<Option<Key>, rusqlite::Error> {
+    let key: Option<String> = row.get(at + 1)?;
+    key.map(|key| Ok((row.get(at)?, key))).transpose()
 }
 
 /// Frees the unique key of a job if its scope is smaller than `kept_scope`.
@@ -303,8 +319,10 @@ pub(super) fn cancel_all(
 pub fn cancel(connection: &Connection, now: Timestamp, id: JobId) -> Result<Cancelled, StoreError> {
     let bytes = id.0.as_bytes();
     let mut found = connection.prepare_cached(STATE)?;
-    let found = found.query_row([bytes], |row| Ok((row.get(0)?, unique(row, 1)?)));
-    let Some((text, unique)): Option<(String, Unique)> = found.optional()? else {
+    let found = found.query_row([bytes], |row| {
+        Ok((row.get(0)?, unique(row, 1)?, concurrency_key(row, 3)?))
+    });
+    let Some((text, unique, key)): Option<(String, _, _)> = found.optional()? else {
         let mut ended = connection.prepare_cached(END_STATE)?;
         let ended: Option<String> = ended.query_row([bytes], |row| row.get(0)).optional()?;
         return Ok(match ended {
@@ -331,5 +349,8 @@ pub fn cancel(connection: &Connection, now: Timestamp, id: JobId) -> Result<Canc
     })?;
     connection.prepare_cached(DELETE_JOB)?.execute([bytes])?;
     free_key(connection, id, unique, kept_scope(state))?;
+    if let Some((queue, key)) = key {
+        admit(connection, now, &queue, &key)?;
+    }
     Ok(Cancelled::Now)
 }

@@ -4,7 +4,7 @@ use super::history::{
     DEAD, DELETE_ENDED, DISCARD, OLD, PRUNE_SUSPECTED, REQUEUE_DEAD, RESET_CRASHES, RETAKE_KEY,
 };
 use super::read::{DEPTH, ENDED, HOLDERS, RECENT, RUNNING, SUMMARIES, THROUGHPUT, UNFINISHED};
-use super::{claim, enqueue, reschedule, settle};
+use super::{admission, claim, enqueue, rates, reschedule, settle};
 use crate::backend::plans::{ROWS, migrated};
 
 const FILL: &str = "
@@ -35,6 +35,14 @@ INSERT INTO stanchion_jobs_uniques SELECT randomblob(32), randomblob(16) FROM nu
 /// Statements that must use an index, with and without statistics.
 fn statements() -> Vec<&'static str> {
     let mut statements = vec![
+        admission::PLACES,
+        admission::LINE,
+        admission::ADMIT,
+        admission::KEY,
+        admission::DELETE_REQUESTS,
+        admission::DUE_REQUESTS,
+        rates::BUCKET,
+        rates::STORE,
         enqueue::KEY_OWNER,
         claim::READY,
         claim::SUSPECTED,
@@ -129,7 +137,7 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
         (reschedule::PARKED_KINDS, "stanchion_jobs_jobs_parked"),
         (
             reschedule::REWIND_WAITING,
-            "stanchion_jobs_jobs_ready (queue=? AND priority=? AND run_at_us>?)",
+            "stanchion_jobs_jobs_ready (queue=? AND priority=? AND run_at_us>? AND run_at_us<?)",
         ),
         (super::SCHEDULES, "stanchion_jobs_schedules_stored"),
         (super::PUT_SCHEDULE, "stanchion_jobs_schedules_stored"),

@@ -17,7 +17,8 @@ FROM (
     )
     UNION ALL
     SELECT * FROM (
-        SELECT queue, started_at_us, finished_at_us, CASE WHEN reason = 'cancelled' AND run_at_us <= finished_at_us THEN 0 END
+        SELECT queue, started_at_us, finished_at_us,
+            CASE WHEN reason = 'cancelled' AND run_at_us <= finished_at_us AND concurrency_key IS NULL THEN 0 END
         FROM stanchion_jobs_history
         WHERE state <> 'completed' AND state = 'cancelled' AND finished_at_us > :since AND finished_at_us <= :until
         ORDER BY finished_at_us

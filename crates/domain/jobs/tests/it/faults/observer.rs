@@ -11,6 +11,7 @@ use stanchion_store::Store;
 use stanchion_testkit::eventually;
 
 use super::check::{Expected, History, Summary};
+use super::limits::{paced_queue, rate};
 use super::process::LEASE;
 use super::task::{Mark, Task, open};
 use crate::databases::MIGRATIONS;
@@ -25,7 +26,10 @@ impl Observer {
     pub(super) async fn open(url: &str, max_bytes: u64) -> Self {
         let store = open(url, max_bytes).await.expect("a database");
         store.migrate(&MIGRATIONS).await.expect("tables");
-        Self::new(&store)
+        let observer = Self::new(&store);
+        let put = observer.job_store.put_rate(paced_queue(), rate());
+        assert!(put.await.expect("a rate"));
+        observer
     }
 
     pub(super) fn new(store: &Store) -> Self {
@@ -67,7 +71,9 @@ impl Observer {
             let soon = self.job_store.now().await?.saturating_add(LEASE / 4);
             let is_safe = |job: &JobRow| !job.alone && job.leased_until > Some(soon);
             let all_safe = !running.is_empty() && running.iter().all(is_safe);
-            let has_suspected = self.job_store.has_suspected(vec![main()], Duration::ZERO);
+            let has_suspected = self
+                .job_store
+                .has_suspected(vec![main(), paced_queue()], Duration::ZERO);
             Ok(all_safe && !has_suspected.await?)
         };
         is_stable().await.unwrap_or(false)
@@ -87,7 +93,8 @@ impl Observer {
 
     /// Waits until all jobs have ended.
     pub(super) async fn all_ended(&self, limit: Duration) {
-        let is_done = |one: &QueueDepth| one.queue != main() || one.unfinished() == 0;
+        let is_done =
+            |one: &QueueDepth| one.queue.as_str() == Mark::queue() || one.unfinished() == 0;
         let is_empty = || async {
             let depths = self.job_store.depth(1).await;
             depths.is_ok_and(|depths| depths.iter().all(is_done))
@@ -95,31 +102,37 @@ impl Observer {
         eventually("all jobs have ended", limit, is_empty).await;
     }
 
-    /// Returns all jobs and effects.
-    pub(super) async fn history(&self, expected: BTreeMap<JobId, Expected>) -> History {
+    /// Returns all jobs, including those that are effects.
+    pub(super) async fn all_jobs(&self) -> Vec<JobRow> {
         let mut jobs = Vec::new();
-        let mut effects = Vec::new();
         let mut before = None;
         loop {
             let page = self.job_store.jobs(Filter::default(), before, MAX_PAGE);
             let page = page.await.expect("the database is available");
-            for job in page.jobs {
-                match job.kind.as_str() {
-                    Task::KIND => jobs.push(Summary::of(&job)),
-                    Mark::KIND => effects.push(job.args.read().expect("an effect")),
-                    other => panic!("a job of kind {other}"),
-                }
-            }
+            jobs.extend(page.jobs);
             before = page.next;
             if before.is_none() {
-                break;
+                return jobs;
             }
         }
-        History {
-            expected,
-            jobs,
-            effects,
+    }
+}
+
+/// Separates the jobs under test from their effects.
+pub(super) fn history(rows: &[JobRow], expected: BTreeMap<JobId, Expected>) -> History {
+    let mut jobs = Vec::new();
+    let mut effects = Vec::new();
+    for job in rows {
+        match job.kind.as_str() {
+            Task::KIND => jobs.push(Summary::of(job)),
+            Mark::KIND => effects.push(job.args.read().expect("an effect")),
+            other => panic!("a job of kind {other}"),
         }
+    }
+    History {
+        expected,
+        jobs,
+        effects,
     }
 }
 

@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 
 use super::LONG;
 use super::check::{Expected, History};
-use super::observer::Observer;
+use super::observer::{Observer, history};
 use super::task::{Plan, Task, TaskRunner};
 use crate::databases;
 use crate::faulty::Faulty;
@@ -105,7 +105,7 @@ async fn run(subject: &Subject) -> History {
     }
     first.ended().await;
     second.stop().await;
-    Observer::new(&subject.store).history(expected).await
+    history(&Observer::new(&subject.store).all_jobs().await, expected)
 }
 
 async fn passes(subject: Subject) {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use stanchion_jobs::{Context, Maintenance, QueueName, Worker as Name, WorkerConfig};
 use stanchion_testkit::Process;
 
+use super::limits::paced_queue;
 use super::task::{Task, TaskRunner, open};
 use crate::processes::{self, stop_on_sigterm, variable};
 use crate::worker::bench::{handlers, runner};
@@ -15,6 +16,8 @@ const NAME: &str = "STANCHION_TEST_JOBS_WORKER";
 const MAX_BYTES: &str = "STANCHION_TEST_JOBS_MAX_BYTES";
 /// Lease of the jobs.
 pub(super) const LEASE: Duration = Duration::from_secs(2);
+/// Number of jobs that a worker runs at once.
+pub(super) const SLOTS: usize = 8;
 
 /// Returns the process of a worker with this name.
 pub(super) fn process(url: &str, name: &str, max_bytes: u64) -> Process {
@@ -28,7 +31,7 @@ fn config(name: &str) -> WorkerConfig {
     let often = Duration::from_millis(100);
     let name = Name::new(name).expect("a name");
     WorkerConfig {
-        concurrency: 8,
+        concurrency: SLOTS,
         lease: LEASE,
         scan: often,
         poll: often,
@@ -36,7 +39,10 @@ fn config(name: &str) -> WorkerConfig {
             suspected: often,
             ..Maintenance::default()
         },
-        ..WorkerConfig::new(name, vec![QueueName::new("main").expect("a name")])
+        ..WorkerConfig::new(
+            name,
+            vec![QueueName::new("main").expect("a name"), paced_queue()],
+        )
     }
 }
 

@@ -10,6 +10,7 @@ use stanchion_jobs::{JobId, JobsError};
 use stanchion_store::StoreError;
 
 use super::check::Expected;
+use super::limits::limited;
 use super::observer::Observer;
 use super::task::{Plan, Task, TaskRunner, open};
 
@@ -67,7 +68,7 @@ impl Producer {
     async fn enqueue(&self, numbers: Range<u64>) -> u64 {
         let jobs = numbers.clone().map(|number| {
             let job = self.tasks.jobs.job::<Task>(&number);
-            job.expect("a valid job")
+            limited(job.expect("a valid job"), number)
         });
         let jobs: Vec<_> = jobs.collect();
         let ids: Vec<JobId> = jobs.iter().map(|job| job.id).collect();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::{JobId, Outcome, RunAt, Schedule, State};
+use stanchion_jobs::{Concurrency, JobId, Outcome, Rate, RunAt, Schedule, State};
 use stanchion_kernel::{Clock, Entropy, Timestamp};
 use stanchion_store::Store;
 use stanchion_testkit::eventually;
@@ -11,7 +11,7 @@ use stanchion_testkit::eventually;
 use super::alone::{claim, holder, settle};
 use super::bench::{
     LONG, Work, all_become, becomes, config, enqueue, enqueue_several, enqueue_with, handlers,
-    nothing, row, rows, runner, spawn, works,
+    nothing, queue, row, rows, runner, spawn, works,
 };
 use crate::databases;
 
@@ -26,9 +26,20 @@ async fn with_clock(subject: &Subject, clock: Clock) -> Subject {
     Subject::new(store, backend.clone(), backend)
 }
 
-/// Creates a job of a dead worker, a returned one and a new one. The second result is a job for next week.
+/// Creates a job of a dead worker, a returned one, a new one, and two of one key, in a queue with a rate.
+/// The second result is a job for next week.
 async fn fill(subject: &Subject) -> (Vec<JobId>, JobId) {
-    let ids = enqueue_several(subject, 3).await;
+    let rate = Rate::new(100, Duration::from_secs(1), 2).unwrap();
+    assert!(subject.backend.put_rate(queue("main"), rate).await.unwrap());
+    let mut ids = enqueue_several(subject, 3).await;
+    for what in ["admitted", "blocked"] {
+        ids.push(
+            enqueue_with(subject, what, |job| {
+                job.concurrency = Concurrency::new("a", 1).ok()
+            })
+            .await,
+        );
+    }
     let request = claim(holder(subject, Duration::from_millis(100)), 2);
     let fence = subject.backend.claim(request).await.unwrap()[0].fence;
     let after = Duration::from_secs(1);
@@ -60,10 +71,12 @@ async fn jobs_continue_after_the_clock_was_ahead_on_postgres() {
     let ids = fill(&subject).await;
     let ahead = r#"
         UPDATE stanchion_jobs.jobs
-        SET created_at = created_at + lead, run_at = run_at + lead, started_at = started_at + lead,
+        SET created_at = created_at + lead, run_at = least(run_at + lead, '3000-01-01Z'), started_at = started_at + lead,
+            concurrency_since = concurrency_since + lead,
             leased_until = leased_until + lead, renewed_at = renewed_at + lead,
             attempts = jsonb_set(attempts, '{0,ended_at}', '"2999-01-01T00:00:00Z"')
-        FROM (VALUES (interval '1 day')) AS clock (lead)"#;
+        FROM (VALUES (interval '1 day')) AS clock (lead);
+        UPDATE stanchion_jobs.rates SET full_at_us = full_at_us + 86400000000"#;
     database.psql(ahead).await;
     assert_continues(&subject, ids).await;
 }

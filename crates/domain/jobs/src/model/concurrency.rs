@@ -1,0 +1,49 @@
+use crate::error::Invalid;
+
+/// Maximum length of a concurrency key in bytes.
+pub const MAX_CONCURRENCY_KEY_BYTES: usize = 255;
+/// Highest limit for the jobs of a concurrency key.
+pub const MAX_CONCURRENCY: u16 = 1000;
+
+/// Limit for the jobs with one key that run at the same time in a queue, across all workers.
+///
+/// The key has `max` places. A job asks for one when it is due, and gets it after the jobs that asked earlier, whatever their priorities.
+/// It keeps the place until it is completed, dead or cancelled, so a newer job cannot run during its retries. If the jobs of a key
+/// disagree about `max`, that of the oldest counts.
+///
+/// A handler whose lease has expired may still be running beside the next one. Let the system that it writes to reject old versions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Concurrency {
+    key: String,
+    max: u16,
+}
+
+impl Concurrency {
+    /// Creates a limit of 1 to [`MAX_CONCURRENCY`] jobs.
+    ///
+    /// # Errors
+    /// [`Invalid::ConcurrencyKey`], [`Invalid::ConcurrencyMax`].
+    pub fn new(key: impl Into<String>, max: u16) -> Result<Self, Invalid> {
+        let key = key.into();
+        let has_control_character = key.bytes().any(|byte| byte.is_ascii_control());
+        if has_control_character || !(1..=MAX_CONCURRENCY_KEY_BYTES).contains(&key.len()) {
+            return Err(Invalid::ConcurrencyKey);
+        }
+        if !(1..=MAX_CONCURRENCY).contains(&max) {
+            return Err(Invalid::ConcurrencyMax);
+        }
+        Ok(Self { key, max })
+    }
+
+    /// Returns the key.
+    #[must_use]
+    pub fn key(&self) -> &str {
+        &self.key
+    }
+
+    /// Returns the number of jobs with the key that may run at the same time.
+    #[must_use]
+    pub fn max(&self) -> u16 {
+        self.max
+    }
+}

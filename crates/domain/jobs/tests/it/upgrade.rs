@@ -1,0 +1,92 @@
+//! Concurrency keys beside release 0.2, which does not know them.
+
+use std::time::Duration;
+
+use stanchion_jobs::conformance::Subject;
+use stanchion_jobs::{Concurrency, MIGRATIONS};
+use stanchion_store::Migrations;
+use stanchion_testkit::Postgres;
+
+use crate::databases;
+use crate::worker::alone::{claim, holder};
+use crate::worker::bench::enqueue_with;
+
+/// Ends the first of two jobs with `delete`, which knows nothing of keys.
+async fn assert_admits_the_successor(subject: Subject, delete: impl AsyncFnOnce()) {
+    let mut ids = Vec::new();
+    for what in ["first", "second"] {
+        ids.push(
+            enqueue_with(&subject, what, |job| {
+                job.concurrency = Concurrency::new("a", 1).ok()
+            })
+            .await,
+        );
+    }
+    let claim = async || {
+        let request = claim(holder(&subject, Duration::from_mins(9)), 9);
+        let claimed = subject.backend.claim(request).await.unwrap();
+        claimed.iter().map(|job| job.fence.job).collect::<Vec<_>>()
+    };
+    assert_eq!(claim().await, ids[..1]);
+    delete().await;
+    subject.backend.sweep(9).await.unwrap();
+    assert_eq!(claim().await, ids[1..]);
+}
+
+#[tokio::test]
+async fn a_job_that_an_old_server_ends_frees_its_place_on_sqlite() {
+    let (subject, file) = databases::sqlite().await;
+    let delete = async || file.execute("DELETE FROM stanchion_jobs_jobs WHERE state = 'running'");
+    assert_admits_the_successor(subject, delete).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_job_that_an_old_server_ends_frees_its_place_on_postgres() {
+    let (subject, database) = databases::postgres().await;
+    let delete = async || {
+        _ = database
+            .psql("DELETE FROM stanchion_jobs.jobs WHERE state = 'running'")
+            .await
+    };
+    assert_admits_the_successor(subject, delete).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_migration_keeps_the_grants_on_enqueue_and_what_depends_on_it() {
+    let database = Postgres::shared().await.empty_database().await;
+    let store = databases::open(database.url()).await;
+    let released = Migrations {
+        postgres: &MIGRATIONS.postgres[..1],
+        ..MIGRATIONS
+    };
+    store
+        .migrate(&[stanchion_store::MIGRATIONS, released])
+        .await
+        .unwrap();
+    let shop = format!("\"Shop {}\"", database.name());
+    let other = format!("other_{}", database.name());
+    let setup = format!(
+        "CREATE ROLE {shop}; CREATE ROLE {other};
+        GRANT USAGE ON SCHEMA stanchion_jobs TO {shop}, {other};
+        GRANT EXECUTE ON FUNCTION stanchion_jobs.enqueue TO {shop} WITH GRANT OPTION;
+        CREATE FUNCTION public.receipt() RETURNS boolean BEGIN ATOMIC SELECT duplicate FROM stanchion_jobs.enqueue('a', 'b'); END;
+        ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO {other}"
+    );
+    database.psql(&setup).await;
+    let grants = "SELECT proacl FROM pg_proc WHERE oid = 'stanchion_jobs.enqueue'::regproc";
+    let before = database.psql(grants).await;
+
+    store.migrate(&databases::MIGRATIONS).await.unwrap();
+    assert_eq!(database.psql(grants).await, before);
+    let orders = format!(
+        "SET ROLE {shop};
+        SELECT stanchion_jobs.enqueue('a', 'b', '{{}}'), stanchion_jobs.enqueue('a', 'b', concurrency_key => 'c'), public.receipt()"
+    );
+    database.psql(&orders).await;
+    let jobs = database
+        .psql("SELECT count(*) FROM stanchion_jobs.jobs WHERE starts_with(producer, 'role:Shop')")
+        .await;
+    assert_eq!(jobs.trim(), "3");
+}
