@@ -44,6 +44,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let mut report = Report::new("Jobs, measured");
     for database in Database::ALL {
         throughput::measure(&bench, database, &mut report).await?;
+        throughput::measure_keys(&bench, database, &mut report).await?;
     }
     report.section("What is measured", include_str!("jobs/measured.md"));
     report.write(&options.out, "jobs")

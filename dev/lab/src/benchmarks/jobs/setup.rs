@@ -24,6 +24,30 @@ impl Job for Nothing {
     type Args = u64;
 }
 
+/// A job without work whose number is its concurrency key. Each enqueue has one for each of [`BULK`] keys.
+pub(super) struct Keyed;
+
+impl Job for Keyed {
+    const KIND: &'static str = "lab.keyed";
+    type Args = u64;
+
+    fn concurrency(number: &u64) -> Option<(String, u16)> {
+        Some((format!("order-{number}"), 1))
+    }
+}
+
+/// A job that no worker knows. The first one is parked and blocks all others.
+pub(super) struct Stuck;
+
+impl Job for Stuck {
+    const KIND: &'static str = "lab.stuck";
+    type Args = u64;
+
+    fn concurrency(_: &u64) -> Option<(String, u16)> {
+        Some(("stuck".to_owned(), 1))
+    }
+}
+
 /// A new database with an empty queue.
 pub(super) struct Setup {
     pub(super) store: Store,

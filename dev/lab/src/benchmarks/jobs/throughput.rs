@@ -5,20 +5,22 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use stanchion_jobs::{Context, Handlers, Jobs, JobsError};
+use stanchion_jobs::{Context, Handlers, Job, Jobs, JobsError};
 use stanchion_kernel::Clock;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::Bench;
-use super::setup::{BULK, Nothing, Settings, Setup, Working, enqueue, fill};
+use super::setup::{BULK, Keyed, Nothing, Settings, Setup, Stuck, Working, enqueue, fill};
 use crate::database::Database;
 use crate::load::number;
 use crate::report::Report;
-use crate::summary::Summary;
+use crate::summary::{Summary, ratio};
 
 /// Number of waiting jobs that keeps a worker busy.
 pub(crate) const FEW: u64 = 5_000;
+/// Number of jobs that wait behind a stuck one.
+const BLOCKED: u64 = 100_000;
 const WARM_UP: Duration = Duration::from_secs(1);
 const WINDOWS: usize = 3;
 /// Pause of the producer while enough jobs wait.
@@ -35,18 +37,18 @@ struct Flow {
 
 impl Flow {
     /// Starts with [`FEW`] waiting jobs and keeps that number constant.
-    async fn start(setup: &Setup, settings: Settings) -> anyhow::Result<Self> {
-        fill::<Nothing>(&setup.jobs, FEW).await?;
+    async fn start<J: Job<Args = u64>>(setup: &Setup, settings: Settings) -> anyhow::Result<Self> {
+        fill::<J>(&setup.jobs, FEW).await?;
         let completed = Arc::<AtomicU64>::default();
         let counted = Arc::clone(&completed);
         let count = move |_: u64, _: Context| {
             counted.fetch_add(1, Ordering::Relaxed);
             async { Ok(()) }
         };
-        let handlers = Handlers::new().with::<Nothing>(count)?;
+        let handlers = Handlers::new().with::<J>(count)?;
         let working = Working::start(&setup.store, handlers, settings.config("lab")?)?;
         let stop = CancellationToken::new();
-        let produce = produce(setup.jobs.clone(), Arc::clone(&completed), stop.clone());
+        let produce = produce::<J>(setup.jobs.clone(), Arc::clone(&completed), stop.clone());
         let flow = Self {
             completed,
             working,
@@ -89,7 +91,7 @@ impl Flow {
     }
 }
 
-async fn produce(
+async fn produce<J: Job<Args = u64>>(
     jobs: Jobs,
     completed: Arc<AtomicU64>,
     stop: CancellationToken,
@@ -97,7 +99,7 @@ async fn produce(
     let mut enqueued = 0;
     while !stop.is_cancelled() {
         if enqueued + BULK <= completed.load(Ordering::Relaxed) {
-            enqueue::<Nothing>(&jobs, BULK).await?;
+            enqueue::<J>(&jobs, BULK).await?;
             enqueued += BULK;
         } else {
             tokio::time::sleep(PAUSE).await;
@@ -113,7 +115,7 @@ async fn sustained(
     settings: Settings,
 ) -> anyhow::Result<(Summary, String)> {
     let setup = Setup::open(bench, database).await?;
-    let flow = Flow::start(&setup, settings).await?;
+    let flow = Flow::start::<Nothing>(&setup, settings).await?;
     let cost = setup.cost();
     let before = flow.completed();
     let rate = Summary::of(&flow.rates(bench.seconds).await);
@@ -124,8 +126,19 @@ async fn sustained(
 
 /// Measures the rate on PostgreSQL once, in a new database.
 pub(crate) async fn rate(bench: &Bench, settings: Settings) -> anyhow::Result<f64> {
-    let setup = Setup::open(bench, Database::Postgresql).await?;
-    let flow = Flow::start(&setup, settings).await?;
+    rate_of::<Nothing>(bench, Database::Postgresql, settings, 0).await
+}
+
+/// Measures the rate of a kind once, in a new database with this number of blocked jobs.
+async fn rate_of<J: Job<Args = u64>>(
+    bench: &Bench,
+    database: Database,
+    settings: Settings,
+    blocked: u64,
+) -> anyhow::Result<f64> {
+    let setup = Setup::open(bench, database).await?;
+    fill::<Stuck>(&setup.jobs, blocked).await?;
+    let flow = Flow::start::<J>(&setup, settings).await?;
     let rate = flow.rate(bench.seconds).await;
     flow.stop().await?;
     Ok(rate)
@@ -156,6 +169,37 @@ pub(super) async fn measure(
             cost,
             &target.unwrap_or_default(),
             is_met,
+        );
+    }
+    Ok(())
+}
+
+/// Compares jobs with concurrency keys, and jobs beside blocked ones, with plain jobs. The three take turns.
+pub(super) async fn measure_keys(
+    bench: &Bench,
+    database: Database,
+    report: &mut Report,
+) -> anyhow::Result<()> {
+    let settings = Settings::Default;
+    let mut plain = Vec::new();
+    let mut keyed = Vec::new();
+    let mut beside_blocked = Vec::new();
+    for _ in 0..WINDOWS {
+        plain.push(rate_of::<Nothing>(bench, database, settings, 0).await?);
+        keyed.push(rate_of::<Keyed>(bench, database, settings, 0).await?);
+        beside_blocked.push(rate_of::<Nothing>(bench, database, settings, BLOCKED).await?);
+    }
+    for (name, rates, least) in [
+        ("with 1,000 concurrency keys", keyed, 0.7),
+        ("beside 100,000 blocked jobs", beside_blocked, 0.95),
+    ] {
+        let ratio = ratio(&rates, &plain);
+        report.row(
+            &format!("{}, jobs {name}", database.title()),
+            Summary::of(&rates).rate(),
+            format!("{ratio:.2} × plain jobs, {}", Summary::of(&plain).rate()),
+            &format!("≥ {least} ×"),
+            Some(ratio >= least),
         );
     }
     Ok(())
