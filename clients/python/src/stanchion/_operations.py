@@ -409,6 +409,7 @@ class Operations(Transport):
             "unknown_kind",
         ]
         | None = None,
+        blocked: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -424,7 +425,15 @@ class Operations(Transport):
                     "/v1/jobs",
                     "safe",
                     "exact",
-                    query={"state": state, "queue": queue, "kind": kind, "reason": reason, "limit": limit, "cursor": cursor},
+                    query={
+                        "state": state,
+                        "queue": queue,
+                        "kind": kind,
+                        "reason": reason,
+                        "blocked": blocked,
+                        "limit": limit,
+                        "cursor": cursor,
+                    },
                 ),
                 options,
             ),
@@ -452,13 +461,16 @@ class Operations(Transport):
             "unknown_kind",
         ]
         | None = None,
+        blocked: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> Iterator[types.Job]:
         """Iterate over the items of all pages of `list_jobs`."""
         while True:
-            page = self.list_jobs(state=state, queue=queue, kind=kind, reason=reason, limit=limit, cursor=cursor, **options)
+            page = self.list_jobs(
+                state=state, queue=queue, kind=kind, reason=reason, blocked=blocked, limit=limit, cursor=cursor, **options
+            )
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
                 return
@@ -1121,6 +1133,19 @@ class Operations(Transport):
         with a lease: extend it with heartbeats, and finish the job with `complete` or `fail`. These requests require the job's
         `attempt` and `lease`. Claiming from the server's own queues, `images`, `renditions` and `stanchion.events`, returns 403."""
         return cast("types.Claims", self._send(Route("POST", f"/v1/queues/{segment(queue)}/claim", "never", "exact", body=body), options))
+
+    def put_queue_rate(self, queue: str, body: types.QueueRate, **options: Unpack[RequestOptions]) -> types.QueueRate:
+        """Set the rate of a queue (`PUT /v1/queues/{queue}/rate`).
+
+        All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token
+        too. A new rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe."""
+        return cast("types.QueueRate", self._send(Route("PUT", f"/v1/queues/{segment(queue)}/rate", "never", "json", body=body), options))
+
+    def delete_queue_rate(self, queue: str, **options: Unpack[RequestOptions]) -> None:
+        """Remove the rate of a queue (`DELETE /v1/queues/{queue}/rate`).
+
+        Its waiting jobs then start as fast as the workers can take them."""
+        return cast("None", self._send(Route("DELETE", f"/v1/queues/{segment(queue)}/rate", "never", "json"), options))
 
     def list_reservations(
         self,
@@ -2343,6 +2368,7 @@ class AsyncOperations(AsyncTransport):
             "unknown_kind",
         ]
         | None = None,
+        blocked: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -2358,7 +2384,15 @@ class AsyncOperations(AsyncTransport):
                     "/v1/jobs",
                     "safe",
                     "exact",
-                    query={"state": state, "queue": queue, "kind": kind, "reason": reason, "limit": limit, "cursor": cursor},
+                    query={
+                        "state": state,
+                        "queue": queue,
+                        "kind": kind,
+                        "reason": reason,
+                        "blocked": blocked,
+                        "limit": limit,
+                        "cursor": cursor,
+                    },
                 ),
                 options,
             ),
@@ -2386,13 +2420,16 @@ class AsyncOperations(AsyncTransport):
             "unknown_kind",
         ]
         | None = None,
+        blocked: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> AsyncIterator[types.Job]:
         """Iterate over the items of all pages of `list_jobs`."""
         while True:
-            page = await self.list_jobs(state=state, queue=queue, kind=kind, reason=reason, limit=limit, cursor=cursor, **options)
+            page = await self.list_jobs(
+                state=state, queue=queue, kind=kind, reason=reason, blocked=blocked, limit=limit, cursor=cursor, **options
+            )
             for item in page["items"]:
                 yield item
             if (cursor := page.get("next_cursor")) is None:
@@ -3087,6 +3124,21 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.Claims", await self._send(Route("POST", f"/v1/queues/{segment(queue)}/claim", "never", "exact", body=body), options)
         )
+
+    async def put_queue_rate(self, queue: str, body: types.QueueRate, **options: Unpack[RequestOptions]) -> types.QueueRate:
+        """Set the rate of a queue (`PUT /v1/queues/{queue}/rate`).
+
+        All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token
+        too. A new rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe."""
+        return cast(
+            "types.QueueRate", await self._send(Route("PUT", f"/v1/queues/{segment(queue)}/rate", "never", "json", body=body), options)
+        )
+
+    async def delete_queue_rate(self, queue: str, **options: Unpack[RequestOptions]) -> None:
+        """Remove the rate of a queue (`DELETE /v1/queues/{queue}/rate`).
+
+        Its waiting jobs then start as fast as the workers can take them."""
+        return cast("None", await self._send(Route("DELETE", f"/v1/queues/{segment(queue)}/rate", "never", "json"), options))
 
     async def list_reservations(
         self,

@@ -690,6 +690,35 @@ class Component(TypedDict):
     """
 
 
+class Concurrency(TypedDict):
+    """
+    Concurrency key of a job.
+    """
+
+    key: str
+    max: int
+    """
+    Number of jobs with this key that may run at once in the queue.
+    """
+
+
+class ConcurrencyInput(TypedDict):
+    """
+    Limit for the jobs with one key that run at the same time in a queue, across all workers.
+
+    Jobs get a place in the order in which they become due, and keep it until they are completed, dead or cancelled.
+    """
+
+    key: str
+    """
+    Key of at most 255 bytes, without control characters. It applies to all kinds of jobs in the queue.
+    """
+    max: NotRequired[int | None]
+    """
+    Number of jobs with this key that may run at once; default 1. If the jobs of a key disagree, the oldest one counts.
+    """
+
+
 ConfidenceLevel: TypeAlias = Literal["high", "medium", "low"]
 """
 How direct the evidence for a finding is.
@@ -1636,6 +1665,15 @@ Random part of a delay.
 """
 
 
+class JobRate(TypedDict):
+    """
+    Number of jobs that may start in a period, spread evenly over it.
+    """
+
+    tokens: int
+    period_seconds: int
+
+
 JobReason: TypeAlias = Literal[
     "error",
     "permanent",
@@ -2429,6 +2467,14 @@ class Queue(TypedDict):
     """
     Number of jobs without a worker that supports their kind, counted up to 10,000.
     """
+    blocked: int
+    """
+    Number of jobs that are due but wait for a place of their concurrency key, counted up to 10,000. They are not part of `backlog`.
+    """
+    blocking_seconds: float
+    """
+    Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
+    """
     samples: int
     """
     Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
@@ -2437,27 +2483,15 @@ class Queue(TypedDict):
     run_seconds: NotRequired[Quantiles | None]
 
 
-class QueueList(TypedDict):
+class QueueRate(TypedDict):
     """
-    State of the queues.
+    Rate and burst of a queue. Each claimed job takes one token.
     """
 
-    backlog: int
+    rate: JobRate
+    burst: int
     """
-    Number of jobs that can be claimed now.
-    """
-    in_flight: int
-    """
-    Number of jobs that are running.
-    """
-    workers_wanted: float
-    """
-    Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is not rounded. It is 0 if no job
-    has arrived, waited or run for 30 seconds. Parked jobs count as one running job.
-    """
-    items: list[Queue]
-    """
-    Queues with waiting, running, parked, dead or recently completed jobs, one item for each queue and priority.
+    Number of jobs that can start at once after a pause.
     """
 
 
@@ -2473,6 +2507,19 @@ class Rate(TypedDict):
     period_seconds: int
     """
     Length of the period in seconds.
+    """
+
+
+class RatedQueue(TypedDict):
+    """
+    Queue that has a rate.
+    """
+
+    queue: str
+    rate: JobRate
+    burst: int
+    """
+    Number of jobs that can start at once after a pause.
     """
 
 
@@ -5105,6 +5152,35 @@ class ProductPatch(TypedDict):
     stock: NotRequired[VariantCount]
 
 
+class QueueList(TypedDict):
+    """
+    State of the queues.
+    """
+
+    backlog: int
+    """
+    Number of jobs that can be claimed now.
+    """
+    in_flight: int
+    """
+    Number of jobs that are running.
+    """
+    workers_wanted: float
+    """
+    Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is not rounded. It is 0 if no job
+    has arrived, waited or run for 30 seconds. Parked jobs count as one running job, and blocked jobs do not count. A
+    queue with a rate needs no more workers than the rate keeps busy.
+    """
+    items: list[Queue]
+    """
+    Queues with waiting, blocked, running, parked, dead or recently completed jobs, one item for each queue and priority.
+    """
+    rates: list[RatedQueue]
+    """
+    Queues that have a rate, with or without jobs.
+    """
+
+
 class Reservation(TypedDict):
     """
     A reservation of units.
@@ -6188,6 +6264,15 @@ class Job(TypedDict):
     Hash of the job's input, which is the unit of quarantine. Only jobs that process the same content, such as an image, share it.
     """
     policy: Policy
+    concurrency: NotRequired[Concurrency | None]
+    blocked: bool
+    """
+    Whether the job is due, but waits for a place of its concurrency key. Its `state` is `waiting`.
+    """
+    blocked_by: NotRequired[str | None]
+    """
+    The oldest job that has such a place; `null` unless this job is blocked, and for a moment before it is admitted.
+    """
     attempt: int
     """
     Number of the last attempt; 0 before the first.
@@ -6273,6 +6358,7 @@ class JobInput(TypedDict):
     Delay before the job starts, at most ten years. Cannot be combined with `run_at`.
     """
     unique: NotRequired[UniqueInput | None]
+    concurrency: NotRequired[ConcurrencyInput | None]
     policy: NotRequired[PolicyInput]
     """
     Limits and retries.

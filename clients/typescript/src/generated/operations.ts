@@ -378,7 +378,7 @@ export class Operations extends Transport {
         path: `/v1/jobs`,
         retry: "safe",
         returns: "exact",
-        options: ["state", "queue", "kind", "reason", "limit", "cursor"],
+        options: ["state", "queue", "kind", "reason", "blocked", "limit", "cursor"],
       },
       options,
     );
@@ -1080,6 +1080,25 @@ export class Operations extends Transport {
    */
   claimJobs(queue: string, body: schema.ClaimInput, options?: RequestOptions): Promise<schema.Claims> {
     return this.send({ method: "POST", path: `/v1/queues/${segment(queue)}/claim`, retry: "never", returns: "exact", body }, options);
+  }
+
+  /**
+   * Set the rate of a queue (`PUT /v1/queues/{queue}/rate`).
+   *
+   * All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token too. A
+   * new rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe.
+   */
+  putQueueRate(queue: string, body: schema.QueueRate, options?: RequestOptions): Promise<schema.QueueRate> {
+    return this.send({ method: "PUT", path: `/v1/queues/${segment(queue)}/rate`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * Remove the rate of a queue (`DELETE /v1/queues/{queue}/rate`).
+   *
+   * Its waiting jobs then start as fast as the workers can take them.
+   */
+  deleteQueueRate(queue: string, options?: RequestOptions): Promise<void> {
+    return this.send({ method: "DELETE", path: `/v1/queues/${segment(queue)}/rate`, retry: "never", returns: "json" }, options);
   }
 
   /**

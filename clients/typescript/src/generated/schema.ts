@@ -1483,6 +1483,31 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/queues/{queue}/rate": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Set the rate of a queue
+         * @description All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token too. A new
+         *     rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe.
+         */
+        put: operations["put_queue_rate"];
+        post?: never;
+        /**
+         * Remove the rate of a queue
+         * @description Its waiting jobs then start as fast as the workers can take them.
+         */
+        delete: operations["delete_queue_rate"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/reservations": {
         parameters: {
             query?: never;
@@ -3085,6 +3110,32 @@ export interface components {
              */
             quantity: number;
         };
+        /** @description Concurrency key of a job. */
+        Concurrency: {
+            key: string;
+            /**
+             * Format: int32
+             * @description Number of jobs with this key that may run at once in the queue.
+             */
+            max: number;
+        };
+        /**
+         * @description Limit for the jobs with one key that run at the same time in a queue, across all workers.
+         *
+         *     Jobs get a place in the order in which they become due, and keep it until they are completed, dead or cancelled.
+         */
+        ConcurrencyInput: {
+            /**
+             * @description Key of at most 255 bytes, without control characters. It applies to all kinds of jobs in the queue.
+             * @example order-7
+             */
+            key: string;
+            /**
+             * Format: int32
+             * @description Number of jobs with this key that may run at once; default 1. If the jobs of a key disagree, the oldest one counts.
+             */
+            max?: number | null;
+        };
         /**
          * @description How direct the evidence for a finding is.
          * @enum {string}
@@ -4113,6 +4164,14 @@ export interface components {
             /** @description Hash of the job's input, which is the unit of quarantine. Only jobs that process the same content, such as an image, share it. */
             input: string;
             policy: components["schemas"]["Policy"];
+            concurrency?: components["schemas"]["Concurrency"] | null;
+            /** @description Whether the job is due, but waits for a place of its concurrency key. Its `state` is `waiting`. */
+            blocked: boolean;
+            /**
+             * Format: uuid
+             * @description The oldest job that has such a place; `null` unless this job is blocked, and for a moment before it is admitted.
+             */
+            blocked_by?: string | null;
             /**
              * Format: int32
              * @description Number of the last attempt; 0 before the first.
@@ -4226,6 +4285,7 @@ export interface components {
              */
             delay_seconds?: number | null;
             unique?: components["schemas"]["UniqueInput"] | null;
+            concurrency?: components["schemas"]["ConcurrencyInput"] | null;
             /** @description Limits and retries. */
             policy?: components["schemas"]["PolicyInput"];
         };
@@ -4238,6 +4298,13 @@ export interface components {
              * @description `cursor` for the next page; `null` on the last page.
              */
             next_cursor?: string | null;
+        };
+        /** @description Number of jobs that may start in a period, spread evenly over it. */
+        JobRate: {
+            /** Format: int32 */
+            tokens: number;
+            /** Format: int64 */
+            period_seconds: number;
         };
         /** @enum {string} */
         JobReason: "error" | "permanent" | "arguments" | "panic" | "timeout" | "out_of_memory" | "crash" | "lost_lease" | "poison" | "cancelled" | "given_back" | "snoozed" | "unknown_kind";
@@ -5530,6 +5597,16 @@ export interface components {
              */
             parked: number;
             /**
+             * Format: int64
+             * @description Number of jobs that are due but wait for a place of their concurrency key, counted up to 10,000. They are not part of `backlog`.
+             */
+            blocked: number;
+            /**
+             * Format: double
+             * @description Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
+             */
+            blocking_seconds: number;
+            /**
              * Format: int32
              * @description Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
              */
@@ -5552,11 +5629,23 @@ export interface components {
             /**
              * Format: double
              * @description Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is not rounded. It is 0 if no job
-             *     has arrived, waited or run for 30 seconds. Parked jobs count as one running job.
+             *     has arrived, waited or run for 30 seconds. Parked jobs count as one running job, and blocked jobs do not count. A
+             *     queue with a rate needs no more workers than the rate keeps busy.
              */
             workers_wanted: number;
-            /** @description Queues with waiting, running, parked, dead or recently completed jobs, one item for each queue and priority. */
+            /** @description Queues with waiting, blocked, running, parked, dead or recently completed jobs, one item for each queue and priority. */
             items: components["schemas"]["Queue"][];
+            /** @description Queues that have a rate, with or without jobs. */
+            rates: components["schemas"]["RatedQueue"][];
+        };
+        /** @description Rate and burst of a queue. Each claimed job takes one token. */
+        QueueRate: {
+            rate: components["schemas"]["JobRate"];
+            /**
+             * Format: int32
+             * @description Number of jobs that can start at once after a pause.
+             */
+            burst: number;
         };
         /** @description Rate at which tokens are added to a bucket, evenly over the period. */
         Rate: {
@@ -5572,6 +5661,16 @@ export interface components {
              * @example 60
              */
             period_seconds: number;
+        };
+        /** @description Queue that has a rate. */
+        RatedQueue: {
+            queue: string;
+            rate: components["schemas"]["JobRate"];
+            /**
+             * Format: int32
+             * @description Number of jobs that can start at once after a pause.
+             */
+            burst: number;
         };
         /** @description A condition of the recovery. */
         RecoveryCheck: {
@@ -7185,6 +7284,8 @@ export type CompletionResult = components['schemas']['CompletionResult'];
 export type CompletionResults = components['schemas']['CompletionResults'];
 export type CompletionsInput = components['schemas']['CompletionsInput'];
 export type Component = components['schemas']['Component'];
+export type Concurrency = components['schemas']['Concurrency'];
+export type ConcurrencyInput = components['schemas']['ConcurrencyInput'];
 export type ConfidenceLevel = components['schemas']['ConfidenceLevel'];
 export type ConfirmationInput = components['schemas']['ConfirmationInput'];
 export type ConfirmationInputLines = components['schemas']['ConfirmationInputLines'];
@@ -7267,6 +7368,7 @@ export type JobAttempt = components['schemas']['JobAttempt'];
 export type JobFilter = components['schemas']['JobFilter'];
 export type JobInput = components['schemas']['JobInput'];
 export type JobPage = components['schemas']['JobPage'];
+export type JobRate = components['schemas']['JobRate'];
 export type JobReason = components['schemas']['JobReason'];
 export type JobSelection = components['schemas']['JobSelection'];
 export type JobState = components['schemas']['JobState'];
@@ -7344,7 +7446,9 @@ export type ProgressInput = components['schemas']['ProgressInput'];
 export type Quantiles = components['schemas']['Quantiles'];
 export type Queue = components['schemas']['Queue'];
 export type QueueList = components['schemas']['QueueList'];
+export type QueueRate = components['schemas']['QueueRate'];
 export type Rate = components['schemas']['Rate'];
+export type RatedQueue = components['schemas']['RatedQueue'];
 export type RecoveryCheck = components['schemas']['RecoveryCheck'];
 export type RefundInput = components['schemas']['RefundInput'];
 export type RelatedProducts = components['schemas']['RelatedProducts'];
@@ -10686,6 +10790,8 @@ export interface operations {
                 kind?: string;
                 /** @description Only jobs that ended for this reason */
                 reason?: "error" | "permanent" | "arguments" | "panic" | "timeout" | "out_of_memory" | "crash" | "lost_lease" | "poison" | "cancelled" | "given_back" | "snoozed" | "unknown_kind";
+                /** @description Only jobs that wait for a place of their concurrency key, or with `false` only the others */
+                blocked?: boolean;
                 /** @description Maximum number of jobs; default 50 */
                 limit?: number;
                 /** @description `next_cursor` of the previous page */
@@ -17616,6 +17722,243 @@ export interface operations {
             };
             /** @description Validation failed (`validation`) */
             422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    put_queue_rate: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Name of the queue */
+                queue: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["QueueRate"];
+            };
+        };
+        responses: {
+            /** @description The rate */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["QueueRate"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    delete_queue_rate: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Name of the queue */
+                queue: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Removed */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use stanchion_jobs::{JobId, Kind, NewJob, Priority, QueueName, Unique, UniqueScope};
+use stanchion_jobs::{Concurrency, JobId, Kind, NewJob, Priority, QueueName, Unique, UniqueScope};
 use stanchion_kernel::Timestamp;
 use stanchion_web::Problem;
 use stanchion_web::auth::ScopeSet;
@@ -43,6 +43,9 @@ pub(crate) struct JobInput {
     /// Prevents duplicates of the job.
     #[serde(default)]
     unique: Option<UniqueInput>,
+    /// Lets the jobs with one key take turns.
+    #[serde(default)]
+    concurrency: Option<ConcurrencyInput>,
     /// Limits and retries.
     #[serde(default)]
     policy: PolicyInput,
@@ -58,6 +61,28 @@ pub(crate) struct UniqueInput {
     /// States in which the job prevents duplicates; default `unfinished`.
     #[serde(default)]
     scope: ScopeName,
+}
+
+/// Limit for the jobs with one key that run at the same time in a queue, across all workers.
+///
+/// Jobs get a place in the order in which they become due, and keep it until they are completed, dead or cancelled.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ConcurrencyInput {
+    /// Key of at most 255 bytes, without control characters. It applies to all kinds of jobs in the queue.
+    #[schema(min_length = 1, max_length = 255, example = "order-7")]
+    key: String,
+    /// Number of jobs with this key that may run at once; default 1. If the jobs of a key disagree, the oldest one counts.
+    #[serde(default)]
+    #[schema(minimum = 1, maximum = 1000)]
+    max: Option<u32>,
+}
+
+impl ConcurrencyInput {
+    fn check(self) -> Result<Concurrency, Problem> {
+        let max = u16::try_from(self.max.unwrap_or(1)).unwrap_or(u16::MAX);
+        Concurrency::new(self.key, max).map_err(to_problem)
+    }
 }
 
 /// States in which a job prevents duplicates.
@@ -102,6 +127,7 @@ impl JobInput {
         Ok(NewJob {
             priority: priority.unwrap_or_default(),
             unique: unique.transpose()?,
+            concurrency: self.concurrency.map(ConcurrencyInput::check).transpose()?,
             ..request.into_job(id, own_kinds)?
         })
     }

@@ -40,6 +40,13 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, JobProblem::LEASE_LOST, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
     ];
+    /// Problems of storing the rate of a queue.
+    PutRateProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION,
+    ];
+    /// Problems of deleting the rate of a queue.
+    DeleteRateProblems = [ProblemKind::NOT_FOUND];
     /// Problems of getting a job.
     JobProblems = [ProblemKind::NOT_FOUND];
     /// Problems of storing a schedule.
@@ -107,6 +114,11 @@ fn from_invalid(invalid: &Invalid) -> Problem {
         Invalid::TimeZone => "/time_zone",
         Invalid::Policy(_) => "/policy",
         Invalid::RunAt => "/run_at",
+        Invalid::ConcurrencyKey => "/concurrency/key",
+        Invalid::ConcurrencyMax => "/concurrency/max",
+        Invalid::RateTokens => "/rate/tokens",
+        Invalid::RatePeriod => "/rate/period_seconds",
+        Invalid::RateBurst => "/burst",
         _ => "",
     };
     Problem::invalid(pointer, invalid)

@@ -37,6 +37,8 @@ pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
         Route::new(routes!(queues::list::list_queues), Key(JobsRead), Reads)
             .kind(RouteKind::Light)
             .compressed(),
+        Route::new(routes!(queues::rate::put_queue_rate), ADMIN, Writes),
+        Route::new(routes!(queues::rate::delete_queue_rate), ADMIN, Writes),
         Route::new(routes!(jobs::get::get_job), OWN, Reads).compressed(),
         Route::new(routes!(schedules::list_schedules), OWN, Bulk).compressed(),
         Route::new(routes!(schedules::put_schedule), ENQUEUE, Writes),

@@ -83,10 +83,12 @@ struct Average {
 }
 
 impl Average {
-    fn observe(&mut self, at: Duration, load: &Load) {
-        self.autoscaler.observe(at, load);
+    fn observe(&mut self, loads: &QueueLoads, target: &Target) {
+        self.autoscaler
+            .observe_queues(loads, target.queues.as_deref());
+        let load = load(loads, target);
         if load.arrived + load.backlog + load.in_flight + load.parked > 0 {
-            self.used_at = Some(at);
+            self.used_at = Some(loads.at);
         }
     }
 }
@@ -108,7 +110,7 @@ impl Averages {
         self.targets
             .retain(|_, average| at.saturating_sub(average.requested_at) < FORGET_AFTER);
         for (target, average) in &mut self.targets {
-            average.observe(at, &load(&loads, target));
+            average.observe(&loads, target);
         }
         self.loads = loads;
     }
@@ -131,13 +133,13 @@ impl Averages {
             drain: target.drain,
             ..Rules::default()
         };
-        let average = self.targets.entry(target).or_insert_with(|| {
+        let average = self.targets.entry(target).or_insert_with_key(|target| {
             let mut average = Average {
                 autoscaler: Autoscaler::new(rules),
                 requested_at: at,
                 used_at: None,
             };
-            average.observe(at, &load);
+            average.observe(&self.loads, target);
             average
         });
         average.requested_at = at;
@@ -179,7 +181,8 @@ mod tests {
         let queues: BTreeMap<_, _> = queues
             .map(|(name, load)| (QueueName::new(name).unwrap(), *load))
             .collect();
-        QueueLoads { at, queues }
+        let rates = BTreeMap::new();
+        QueueLoads { at, queues, rates }
     }
 
     /// Ten jobs of two seconds were completed.
@@ -202,6 +205,29 @@ mod tests {
         assert_eq!(averages.concurrent_jobs(target(Some("renditions"))), 0.0);
         let all = averages.concurrent_jobs(target(None));
         assert!((18.0..=20.0).contains(&all), "{all}");
+    }
+
+    #[test]
+    fn a_queue_with_a_rate_requires_no_workers_that_would_wait_for_tokens() {
+        let flood = Load {
+            arrived: 500,
+            ..backlog(10_000)
+        };
+        let loads = |second| {
+            let mut loads = loads(second * SECOND, &[("erp", flood), ("mail", backlog(100))]);
+            let rate = stanchion_jobs::Rate::new(3, SECOND, 3).unwrap();
+            loads.rates.insert(QueueName::new("erp").unwrap(), rate);
+            loads
+        };
+        let mut averages = Averages::new(loads(1));
+        for second in 2..100 {
+            // Three jobs per second, of about 2 s each. The other queue needs its 20 workers as before.
+            let erp = averages.concurrent_jobs(target(Some("erp")));
+            assert!((5.0..=6.0).contains(&erp), "{erp}");
+            let all = averages.concurrent_jobs(target(None));
+            assert!((23.0..=26.0).contains(&all), "{all}");
+            averages.observe(loads(second));
+        }
     }
 
     #[test]

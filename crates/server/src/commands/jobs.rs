@@ -140,6 +140,7 @@ impl FilterFlags {
             reason: self.reason,
             state: self.state,
             input: self.input,
+            blocked: None,
             within: None,
         }
     }
@@ -215,6 +216,16 @@ fn print_job(row: &JobRow, json: bool) -> anyhow::Result<()> {
         "  failures  {} of {}",
         row.failures, row.policy.max_attempts
     ))?;
+    if let Some(concurrency) = &row.concurrency {
+        let key = printable(concurrency.key());
+        print(format_args!(
+            "  key       {key} (max {})",
+            concurrency.max()
+        ))?;
+    }
+    if let Some(holder) = row.blocked_by {
+        print(format_args!("  blocked   by {holder}"))?;
+    }
     if let Some(producer) = &row.producer {
         print(format_args!("  producer  {}", printable(producer)))?;
     }
@@ -383,6 +394,7 @@ struct JobView {
 fn view(row: &JobRow) -> anyhow::Result<JobView> {
     let args: Box<RawValue> = row.args.read().context("the arguments of a job")?;
     let args = Args::compact(&args)?.read()?;
+    let concurrency = row.concurrency.as_ref();
     let others = json!({
         "id": row.id,
         "kind": row.kind,
@@ -390,6 +402,9 @@ fn view(row: &JobRow) -> anyhow::Result<JobView> {
         "priority": row.priority,
         "state": row.state,
         "input": row.input.to_string(),
+        "concurrency": concurrency.map(|limit| json!({ "key": limit.key(), "max": limit.max() })),
+        "blocked": row.blocked,
+        "blocked_by": row.blocked_by,
         "attempt": row.attempt,
         "failures": row.failures,
         "lost_leases": row.lost_leases,

@@ -3,9 +3,11 @@
 mod bad_input;
 mod bulk;
 mod client;
+mod concurrency;
 mod dead_letters;
 mod problems;
 mod producers;
+mod rates;
 mod sql;
 mod suspected;
 mod teams;

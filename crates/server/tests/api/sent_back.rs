@@ -14,7 +14,7 @@ const IGNORED: &str = "ignored-fields";
 const PRODUCT: &str = "/v1/products/kit";
 
 /// The `PUT` routes whose body is never a response. All others must accept one.
-const STRICT: [&str; 6] = [
+const STRICT: [&str; 7] = [
     // These have a response with other fields than their body, or none.
     "/v1/drill",
     "/v1/limits/{name}/override",
@@ -22,6 +22,8 @@ const STRICT: [&str; 6] = [
     "/v1/switches/{name}",
     // The `definition` in a response is the client's own text.
     "/v1/schedules/{name}",
+    // No route returns this body for a client to edit.
+    "/v1/queues/{queue}/rate",
     // A response has only the origin of the URL, which must not replace the URL.
     "/v1/webhooks/{name}",
 ];

@@ -91,9 +91,9 @@ fn arguments(body: &Value) -> String {
     for (name, value) in body.as_object().unwrap() {
         match (name.as_str(), value.as_object()) {
             ("policy", Some(policy)) => policy.iter().for_each(|(name, value)| push(name, value)),
-            ("unique", Some(unique)) => unique
+            ("unique" | "concurrency", Some(fields)) => fields
                 .iter()
-                .for_each(|(name, value)| push(&format!("unique_{name}"), value)),
+                .for_each(|(field, value)| push(&format!("{name}_{field}"), value)),
             _ => push(name, value),
         }
     }
@@ -119,6 +119,11 @@ fn edge_cases() -> Vec<Value> {
         json!({"unique": {"key": "é".repeat(513)}}),
         json!({"unique": {"key": "a", "scope": "always"}}),
         json!({"unique": {"scope": "remembered"}}),
+        json!({"concurrency": {"key": ""}}),
+        json!({"concurrency": {"key": "a\tb"}}),
+        json!({"concurrency": {"key": "é".repeat(128)}}),
+        json!({"concurrency": {"key": "é\\x01".repeat(42)}, "delay_seconds": 60}),
+        json!({"concurrency": {"max": 1}}),
         json!({"policy": {"jitter": "equal"}}),
         json!({"policy": {"jitter": "some"}}),
     ];
@@ -136,6 +141,10 @@ fn edge_cases() -> Vec<Value> {
     }
     let around = |min: i64, max: i64| [min - 1, min, max, max + 1];
     cases.extend(around(0, 9).map(|n| json!({"priority": n})));
+    cases.extend(
+        around(1, 1000)
+            .map(|n| json!({"concurrency": {"key": "a", "max": n}, "delay_seconds": 60})),
+    );
     cases.extend(around(0, 316_224_000).map(|n| json!({"delay_seconds": n})));
     for (name, min, max) in [
         ("max_attempts", 1, 1000),
@@ -157,7 +166,8 @@ async fn the_function_accepts_and_stores_the_same_jobs_as_the_route() {
     let mut connection = application.connect().await;
     let stored = async |id: &str| {
         let columns = "queue, kind, priority, state, args, max_attempts, max_lost_leases, timeout_us, backoff_base_us, backoff_cap_us, \
-            jitter, CASE WHEN run_at > '2999-01-01' THEN run_at::text ELSE (run_at - created_at)::text END";
+            jitter, CASE WHEN run_at > '2999-01-01' THEN run_at::text ELSE (run_at - created_at)::text END, \
+            concurrency_key, concurrency_max, concurrency_since - created_at";
         let sql = format!("SELECT {columns} FROM stanchion_jobs.jobs WHERE id = '{id}'");
         application.database.psql(&sql).await
     };
@@ -200,11 +210,66 @@ async fn the_function_and_the_route_share_their_unique_keys() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
+async fn an_open_transaction_holds_up_neither_its_concurrency_key_nor_another_order() {
+    let application = Application::start().await;
+    let client = &application.client;
+    let mut orders = [application.connect().await, application.connect().await];
+    // Locks on the keys would deadlock in this order.
+    for (connection, key) in [(0, "a"), (1, "b"), (0, "b"), (1, "a")] {
+        let sql =
+            format!("BEGIN; SELECT stanchion_jobs.enqueue({GREET}, concurrency_key => '{key}')");
+        let enqueue = execute(&mut orders[connection], &sql);
+        within("the enqueue does not wait", SOON, enqueue)
+            .await
+            .unwrap();
+    }
+    let running = client.running(json!({"concurrency": {"key": "a"}})).await;
+    for connection in &mut orders {
+        execute(connection, "COMMIT").await.unwrap();
+    }
+    client.world.job_store.sweep(9).await.unwrap();
+    assert_eq!(client.claim(json!({"max": 9})).await.len(), 1);
+    assert_eq!(client.count("/v1/jobs?blocked=true").await, 3);
+    client.complete(&running).await;
+    assert_eq!(client.claim(json!({"max": 9})).await.len(), 1);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_locked_job_is_not_passed_and_holds_up_no_completion() {
+    let application = Application::start().await;
+    let client = &application.client;
+    let keyed = json!({"concurrency": {"key": "a"}});
+    let running = client.running(keyed.clone()).await;
+    let next = client.enqueue(keyed.clone()).await;
+    client.enqueue(keyed).await;
+    let mut owner = PgConnection::connect(application.database.url())
+        .await
+        .unwrap();
+    let lock = format!("BEGIN; SELECT FROM stanchion_jobs.jobs WHERE id = '{next}' FOR SHARE");
+    execute(&mut owner, &lock).await.unwrap();
+    client.complete(&running).await;
+    client.world.job_store.sweep(9).await.unwrap();
+    assert!(client.claim(json!({})).await.is_empty());
+    execute(&mut owner, "COMMIT").await.unwrap();
+    client.world.job_store.sweep(9).await.unwrap();
+    assert_eq!(client.take(json!({"max": 9})).await["id"], next);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_role_can_only_enqueue_and_is_recorded_as_the_producer() {
     let application = Application::start().await;
     let role = &application.role;
     let mut connection = application.connect().await;
-    for table in ["jobs", "history", "uniques", "schedules"] {
+    for table in [
+        "jobs",
+        "history",
+        "uniques",
+        "schedules",
+        "admission_requests",
+        "rates",
+    ] {
         for verb in ["SELECT", "DELETE"] {
             let sql = format!("{verb} FROM stanchion_jobs.{table}");
             assert_eq!(

@@ -111,6 +111,12 @@ async fn a_limited_key_can_name_only_its_own_queue(client: Client) {
     client.enqueue(job("mail")).await;
     let get = |path: &str| client.world.get_as(&key, path);
     let post = |path: &str, body: Value| client.world.post_as(&key, path).json(&body);
+    let rate = |method| {
+        client
+            .world
+            .request(method, "/v1/queues/mail/rate")
+            .bearer_auth(&key)
+    };
     let table = vec![
         (post("/v1/jobs", job("mail")), 403, "forbidden"),
         (
@@ -120,6 +126,13 @@ async fn a_limited_key_can_name_only_its_own_queue(client: Client) {
         ),
         (get("/v1/jobs?queue=mail"), 403, "forbidden"),
         (get("/v1/queues?queue=mail"), 403, "forbidden"),
+        (
+            rate(Method::PUT)
+                .json(&json!({"rate": {"tokens": 1, "period_seconds": 1}, "burst": 1})),
+            403,
+            "forbidden",
+        ),
+        (rate(Method::DELETE), 403, "forbidden"),
         (get("/v1/changes?after=now&topic=job"), 403, "forbidden"),
         (
             post("/v1/jobs/cancel", json!({"filter": {"queue": "mail"}})),

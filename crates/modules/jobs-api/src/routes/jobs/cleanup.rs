@@ -319,6 +319,7 @@ impl FilterInput {
             reason: self.reason,
             input: input
                 .map_err(|_| invalid("/input", "must have 64 hexadecimal digits".into()))?,
+            blocked: None,
             within: None,
         };
         action

@@ -7,7 +7,7 @@ use axum::http::header::LOCATION;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use serde::Serialize;
-use stanchion_jobs::{Enqueued, JobId, JobsError, NewJob, Traceparent};
+use stanchion_jobs::{Enqueued, JobId, JobsError, MAX_PAGE, NewJob, Traceparent};
 use stanchion_store::idempotency::{self as keys, StoredResponse};
 use stanchion_store::{Backend, StoreError, Tx};
 use stanchion_web::auth::Caller;
@@ -70,15 +70,28 @@ pub(crate) async fn enqueue_job(
 ) -> Result<Response, Problem> {
     let key = idempotency::key(&caller, "POST /v1/jobs", None, &headers, &input.bytes)?;
     let job = new_job(&api, &caller, trace.as_deref(), Ok(input.value))?;
+    let needs_sweep = key.is_some() && job.concurrency.is_some();
+    let response = enqueue_once(&api, key, job).await?;
+    if needs_sweep {
+        sweep(&api).await;
+    }
+    Ok(response)
+}
+
+async fn enqueue_once(
+    api: &JobsApi,
+    key: Option<keys::IdempotencyKey>,
+    job: NewJob,
+) -> Result<Response, Problem> {
     if let Some(key) = &key
         && job.unique.is_none()
         && matches!(api.host.store.backend(), Backend::Postgres(_))
-        && let Some(response) = enqueue_unless_retry(&api, key, &job).await?
+        && let Some(response) = enqueue_unless_retry(api, key, &job).await?
     {
         return idempotency::respond(KeyedResponse::First(response));
     }
     idempotency::once(&api.host, key, async |tx| {
-        respond(&enqueue(&api, tx, vec![job]).await?)
+        respond(&enqueue(api, tx, vec![job]).await?)
     })
     .await
 }
@@ -109,6 +122,13 @@ async fn enqueue_unless_retry(
         Ok(()) => Ok(Some(response)),
         Err(JobsError::Store(StoreError::Duplicate(_) | StoreError::Busy(_))) => Ok(None),
         Err(error) => Err(to_problem(error)),
+    }
+}
+
+/// Admits jobs that were enqueued in the transaction of an idempotency key, so that they need not wait for the next regular sweep.
+pub(super) async fn sweep(api: &JobsApi) {
+    if let Err(error) = api.jobs.job_store().sweep(MAX_PAGE).await {
+        tracing::warn!(%error, "cannot admit new jobs; the next sweep will do it");
     }
 }
 

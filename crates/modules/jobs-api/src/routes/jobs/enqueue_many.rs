@@ -14,7 +14,7 @@ use stanchion_web::problem::{NestedProblem, Problem, ProblemSchema};
 use stanchion_web::trace_context::TraceText;
 use utoipa::ToSchema;
 
-use super::enqueue::{EnqueuedView, enqueue, new_job};
+use super::enqueue::{EnqueuedView, enqueue, new_job, sweep};
 use crate::JobsApi;
 use crate::job_input::JobInput;
 use crate::problems::EnqueueProblems;
@@ -87,7 +87,8 @@ pub(crate) async fn enqueue_jobs(
         );
         problems.push(job.map(|job| valid.push(job)).err());
     }
-    idempotency::once(&api.host, key, async |tx| {
+    let needs_sweep = key.is_some() && valid.iter().any(|job| job.concurrency.is_some());
+    let response = idempotency::once(&api.host, key, async |tx| {
         let mut enqueued = enqueue(&api, tx, valid).await?.into_iter();
         let result = |(index, problem): (usize, Option<Problem>)| match problem {
             None => enqueued.next().map(|job| ResultView::Enqueued(job.into())),
@@ -100,5 +101,9 @@ pub(crate) async fn enqueue_jobs(
         let results = results.collect();
         Ok(Json(ResultsView { results }).into_response())
     })
-    .await
+    .await?;
+    if needs_sweep {
+        sweep(&api).await;
+    }
+    Ok(response)
 }

@@ -44,6 +44,8 @@ pub(crate) struct JobsQuery {
     /// Only jobs that ended for this reason
     #[param(value_type = Option<JobReason>, inline)]
     reason: Option<Reason>,
+    /// Only jobs that wait for a place of their concurrency key, or with `false` only the others
+    blocked: Option<bool>,
     /// Maximum number of jobs; default 50
     #[serde(default)]
     #[param(inline)]
@@ -55,7 +57,8 @@ pub(crate) struct JobsQuery {
 
 impl QueryParameters for JobsQuery {
     fn error_detail(name: &str) -> Option<String> {
-        matches!(name, "state" | "queue" | "kind" | "reason").then(|| format!("invalid {name}"))
+        matches!(name, "state" | "queue" | "kind" | "reason" | "blocked")
+            .then(|| format!("invalid {name}"))
     }
 }
 
@@ -76,6 +79,7 @@ pub(crate) async fn list_jobs(
         queue: query.queue,
         kind: query.kind,
         input: None,
+        blocked: query.blocked,
         within: only_queues(&caller),
     };
     if let Some(queue) = &filter.queue {

@@ -68,6 +68,12 @@ pub(crate) struct JobView {
     #[schema(pattern = "^[0-9a-f]{64}$")]
     input: String,
     policy: PolicyView,
+    concurrency: Option<ConcurrencyView>,
+    /// Whether the job is due, but waits for a place of its concurrency key. Its `state` is `waiting`.
+    blocked: bool,
+    /// The oldest job that has such a place; `null` unless this job is blocked, and for a moment before it is admitted.
+    #[schema(value_type = Option<stanchion_kernel::Uuid>)]
+    blocked_by: Option<JobId>,
     /// Number of the last attempt; 0 before the first.
     attempt: u32,
     /// Number of failed attempts.
@@ -106,6 +112,15 @@ pub(crate) struct JobView {
     message: Option<String>,
     /// Unsuccessful attempts, the oldest first. Only the last 50 are kept.
     attempts: Vec<AttemptView>,
+}
+
+/// Concurrency key of a job.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Concurrency)]
+pub(crate) struct ConcurrencyView {
+    key: String,
+    /// Number of jobs with this key that may run at once in the queue.
+    max: u16,
 }
 
 /// Progress of a job.
@@ -168,6 +183,12 @@ impl From<JobRow> for JobView {
             producer: row.producer,
             input: row.input.to_string(),
             policy: PolicyView::from(&row.policy),
+            concurrency: row.concurrency.map(|concurrency| ConcurrencyView {
+                key: concurrency.key().to_owned(),
+                max: concurrency.max(),
+            }),
+            blocked: row.blocked,
+            blocked_by: row.blocked_by,
             attempt: row.attempt,
             failures: row.failures,
             lost_leases: row.lost_leases,

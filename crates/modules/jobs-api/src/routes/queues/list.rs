@@ -11,6 +11,7 @@ use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
 
+use super::rate::RatedQueue;
 use crate::api::{JobsApi, only_queues};
 use crate::problems::to_problem;
 use crate::worker_demand::Target;
@@ -28,10 +29,13 @@ pub(crate) struct QueueList {
     /// Number of jobs that are running.
     in_flight: u64,
     /// Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is not rounded. It is 0 if no job
-    /// has arrived, waited or run for 30 seconds. Parked jobs count as one running job.
+    /// has arrived, waited or run for 30 seconds. Parked jobs count as one running job, and blocked jobs do not count. A
+    /// queue with a rate needs no more workers than the rate keeps busy.
     workers_wanted: f64,
-    /// Queues with waiting, running, parked, dead or recently completed jobs, one item for each queue and priority.
+    /// Queues with waiting, blocked, running, parked, dead or recently completed jobs, one item for each queue and priority.
     items: Vec<QueueView>,
+    /// Queues that have a rate, with or without jobs.
+    rates: Vec<RatedQueue>,
 }
 
 /// State of the jobs of one priority in a queue.
@@ -56,6 +60,10 @@ pub(crate) struct QueueView {
     in_flight: u64,
     /// Number of jobs without a worker that supports their kind, counted up to 10,000.
     parked: u64,
+    /// Number of jobs that are due but wait for a place of their concurrency key, counted up to 10,000. They are not part of `backlog`.
+    blocked: u64,
+    /// Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
+    blocking_seconds: f64,
     /// Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
     samples: u32,
     /// Time from available to claimed.
@@ -116,7 +124,9 @@ pub(crate) async fn list_queues(
         .queue_stats(COUNT_TO, SAMPLES)
         .await
         .map_err(to_problem)?;
+    let mut rates = api.jobs.job_store().rates().await?;
     if let Some(wanted) = &target.queues {
+        rates.retain(|(queue, _)| wanted.contains(queue));
         queues.retain(|stats| wanted.contains(&stats.depth.queue));
     }
     let sum = |of: fn(&QueueStats) -> u64| queues.iter().map(of).sum();
@@ -125,6 +135,7 @@ pub(crate) async fn list_queues(
         in_flight: sum(|stats| stats.depth.in_flight),
         workers_wanted: api.worker_demand.concurrent_jobs(target).await? / f64::from(slots),
         items: queues.iter().map(view).collect(),
+        rates: rates.into_iter().map(RatedQueue::from).collect(),
     }))
 }
 
@@ -148,6 +159,8 @@ fn view(stats: &QueueStats) -> QueueView {
         dead: depth.dead,
         in_flight: depth.in_flight,
         parked: depth.parked,
+        blocked: depth.blocked,
+        blocking_seconds: depth.blocking_age.as_secs_f64(),
         samples: stats.samples,
         wait_seconds: stats.wait.map(quantiles),
         run_seconds: stats.run.map(quantiles),

@@ -1,0 +1,124 @@
+//! Jobs that take turns.
+
+use std::cell::{Cell, RefCell};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use serde_json::{Value, json};
+use stanchion_testkit::{hold, within};
+
+use super::client::Client;
+use crate::world::{Fetch as _, Pending as _, SOON, each, id_of, merged};
+
+on_both_databases! {
+    a_blocked_job_names_the_job_that_it_waits_for
+    jobs_with_an_idempotency_key_need_not_wait_for_a_sweep
+    an_invalid_limit_enqueues_nothing
+    the_erp_ends_with_the_newest_version_of_every_order
+}
+
+fn of_order(order: usize) -> Value {
+    json!({"concurrency": {"key": format!("order-{order}"), "max": 1}})
+}
+
+async fn a_blocked_job_names_the_job_that_it_waits_for(client: Client) {
+    let first = client.running(of_order(7)).await;
+    let second = client
+        .enqueue(json!({"concurrency": {"key": "order-7"}}))
+        .await;
+    let blocked = client.job(&second).await;
+    assert_eq!(blocked["state"], "waiting");
+    assert_eq!(blocked["concurrency"], of_order(7)["concurrency"]);
+    assert_eq!(blocked["blocked"], true);
+    assert_eq!(blocked["blocked_by"], first["id"]);
+    assert_eq!(blocked["run_at"], blocked["created_at"]);
+    let listed = client.get("/v1/jobs?blocked=true").await;
+    assert_eq!(each(&listed["items"], "/id"), json!([second]));
+
+    let queues = client.get("/v1/queues?drain_seconds=1").await;
+    let queue = &queues["items"][0];
+    assert_eq!(
+        [&queue["blocked"], &queue["backlog"], &queue["scheduled"]],
+        [1, 0, 0]
+    );
+    assert!(queue["blocking_seconds"].as_f64().unwrap() > 0.0);
+    assert_eq!(
+        queues["workers_wanted"], 1.0,
+        "only the running job needs a worker"
+    );
+
+    let (next, _) = tokio::join!(client.take(json!({})), client.complete(&first));
+    assert_eq!(id_of(&next), second);
+    assert_eq!(client.job(&second).await["blocked_by"], Value::Null);
+}
+
+async fn jobs_with_an_idempotency_key_need_not_wait_for_a_sweep(client: Client) {
+    let job = |order| merged(json!({"kind": "greet", "queue": "mail"}), &of_order(order));
+    for (path, body) in [
+        ("/v1/jobs", job(1)),
+        ("/v1/jobs/bulk", json!({"jobs": [job(2), job(2)]})),
+    ] {
+        let request = client.world.post_as(&client.worker, path);
+        let response = request
+            .header("Idempotency-Key", "a")
+            .json(&body)
+            .fetch()
+            .await;
+        assert!(response.status().is_success());
+        assert_eq!(client.claim(json!({"max": 9})).await.len(), 1, "{path}");
+    }
+}
+
+async fn an_invalid_limit_enqueues_nothing(client: Client) {
+    for (concurrency, pointer) in [
+        (json!({"key": "a", "max": 0}), "/concurrency/max"),
+        (json!({"key": "a", "max": 1001}), "/concurrency/max"),
+        (json!({"key": "a", "max": 65_537}), "/concurrency/max"),
+        (json!({"key": ""}), "/concurrency/key"),
+        (json!({"key": "a\0"}), "/concurrency/key"),
+        (json!({"key": "é".repeat(128)}), "/concurrency/key"),
+    ] {
+        let job = json!({"kind": "greet", "queue": "mail", "concurrency": concurrency});
+        client.post("/v1/jobs", job).invalid_at(pointer).await;
+    }
+    assert_eq!(client.count("/v1/jobs").await, 0);
+}
+
+/// The guide's recipe. Each order is edited while its first job copies the old version, and that copy is the slow one.
+async fn the_erp_ends_with_the_newest_version_of_every_order(client: Client) {
+    const ORDERS: usize = 40;
+    let shop = RefCell::new([0; ORDERS]);
+    let erp = RefCell::new([0; ORDERS]);
+    let completed = Cell::new(0);
+    let edit = async |order: usize| {
+        shop.borrow_mut()[order] += 1;
+        let unique = json!({"key": format!("order-{order}"), "scope": "unstarted"});
+        client
+            .enqueue(merged(
+                json!({"args": order, "unique": unique}),
+                &of_order(order),
+            ))
+            .await;
+    };
+    let work = async |worker: usize| {
+        while completed.get() < 2 * ORDERS {
+            let claim = json!({"worker": format!("erp-{worker}"), "wait_seconds": 0.1});
+            for job in client.claim(claim).await {
+                let order: usize = serde_json::from_value(job["args"].clone()).unwrap();
+                let version = shop.borrow()[order];
+                if version == 1 {
+                    edit(order).await;
+                    hold("the ERP is slow", Duration::from_millis(100)).await;
+                }
+                erp.borrow_mut()[order] = version;
+                client.complete(&job).await;
+                completed.set(completed.get() + 1);
+            }
+        }
+    };
+    for order in 0..ORDERS {
+        edit(order).await;
+    }
+    within("all copies end", 4 * SOON, join_all((0..8).map(work))).await;
+    assert_eq!(*erp.borrow(), [2; ORDERS]);
+}
