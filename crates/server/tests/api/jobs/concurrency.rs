@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use serde_json::{Value, json};
-use stanchion_testkit::{hold, within};
+use stanchion_testkit::{eventually, hold};
 
 use super::client::Client;
 use crate::world::{Fetch as _, Pending as _, SOON, each, id_of, merged};
@@ -101,24 +101,27 @@ async fn the_erp_ends_with_the_newest_version_of_every_order(client: Client) {
             .await;
     };
     let work = async |worker: usize| {
-        while completed.get() < 2 * ORDERS {
-            let claim = json!({"worker": format!("erp-{worker}"), "wait_seconds": 0.1});
-            for job in client.claim(claim).await {
-                let order: usize = serde_json::from_value(job["args"].clone()).unwrap();
-                let version = shop.borrow()[order];
-                if version == 1 {
-                    edit(order).await;
-                    hold("the ERP is slow", Duration::from_millis(100)).await;
-                }
-                erp.borrow_mut()[order] = version;
-                client.complete(&job).await;
-                completed.set(completed.get() + 1);
+        for job in client
+            .claim(json!({"worker": format!("erp-{worker}")}))
+            .await
+        {
+            let order: usize = serde_json::from_value(job["args"].clone()).unwrap();
+            let version = shop.borrow()[order];
+            if version == 1 {
+                edit(order).await;
+                hold("the ERP is slow", Duration::from_millis(100)).await;
             }
+            erp.borrow_mut()[order] = version;
+            client.complete(&job).await;
+            completed.set(completed.get() + 1);
         }
+        completed.get() == 2 * ORDERS
     };
     for order in 0..ORDERS {
         edit(order).await;
     }
-    within("all copies end", 4 * SOON, join_all((0..8).map(work))).await;
+    let work = &work;
+    let workers = (0..8).map(|worker| eventually("all copies end", 4 * SOON, move || work(worker)));
+    join_all(workers).await;
     assert_eq!(*erp.borrow(), [2; ORDERS]);
 }

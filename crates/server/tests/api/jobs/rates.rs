@@ -1,14 +1,16 @@
 //! Queues with a rate.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 use stanchion_kernel::Timestamp;
+use stanchion_testkit::eventually;
 
 use super::client::Client;
-use crate::world::{Fetch as _, Pending as _, merged};
+use crate::world::{Fetch as _, Pending as _, SOON, merged};
 
 on_both_databases! {
     jobs_start_at_the_rate_in_their_order_and_with_one_attempt
@@ -40,15 +42,19 @@ async fn jobs_start_at_the_rate_in_their_order_and_with_one_attempt(client: Clie
         ids.push(client.enqueue(json!({})).await);
     }
     let began = client.world.job_store.now().await.unwrap();
-    let work = async |worker: usize| {
-        for _ in 0..5 {
-            let job = client
-                .take(json!({"worker": format!("mailer-{worker}")}))
-                .await;
+    let completed = Cell::new(0);
+    let work = &async |worker: usize| {
+        for job in client
+            .claim(json!({"worker": format!("mailer-{worker}"), "max": 9}))
+            .await
+        {
             client.complete(&job).await;
+            completed.set(completed.get() + 1);
         }
+        completed.get() == ids.len()
     };
-    join_all((0..4).map(work)).await;
+    let workers = (0..4).map(|worker| eventually("all jobs end", 4 * SOON, move || work(worker)));
+    join_all(workers).await;
     let mut starts = Vec::new();
     for (earlier, id) in (0..).zip(&ids) {
         let job = client.job(id).await;

@@ -101,7 +101,8 @@ async fn a_limited_key_reaches_no_job_of_another_queue(client: Client) {
         assert_eq!(step["jobs"], json!([]), "{action} {body}");
     }
     assert_eq!(get("/v1/jobs").read_json().await["items"], json!([]));
-    let nothing = json!({"backlog": 0, "in_flight": 0, "workers_wanted": 0.0, "items": []});
+    let nothing =
+        json!({"backlog": 0, "in_flight": 0, "workers_wanted": 0.0, "items": [], "rates": []});
     assert_eq!(get("/v1/queues").read_json().await, nothing);
     assert_eq!(client.get("/v1/jobs").await, before);
 }
