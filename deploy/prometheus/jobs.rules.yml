@@ -4,6 +4,7 @@ groups:
   - name: stanchion-jobs
     rules:
       - alert: JobsWaitTooLong
+        # Waiting for a queue's rate counts too. If such a queue is meant to have a long backlog, give it a threshold of its own.
         expr: max by (queue) (stanchion_jobs_oldest_age_seconds) > 300
         for: 5m
         labels: {severity: page, owner: backend}
@@ -12,12 +13,20 @@ groups:
           runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-wait-too-long
 
       - alert: JobsNotProcessed
-        expr: (max by (queue) (sum by (instance, queue) (stanchion_jobs_backlog)) > 0) unless (max by (queue) (sum by (instance, queue) (stanchion_jobs_in_flight)) > 0)
+        # A queue with a rate can have a backlog and no running job at every scrape, so the last expression looks for ended attempts.
+        expr: (max by (queue) (sum by (instance, queue) (stanchion_jobs_backlog)) > 0) unless (max by (queue) (sum by (instance, queue) (stanchion_jobs_in_flight)) > 0) unless (sum by (queue) (increase(stanchion_jobs_attempts_total[2m])) > 0)
         for: 5m
         labels: {severity: page, owner: backend}
         annotations:
           summary: "{{ $value }} jobs of {{ $labels.queue }} wait and none is running"
           runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-wait-and-none-is-running
+
+      - alert: JobsBlockedTooLong
+        expr: max by (queue) (stanchion_jobs_blocking_seconds) > 1800
+        labels: {severity: ticket, owner: backend}
+        annotations:
+          summary: A job of {{ $labels.queue }} has blocked others with its concurrency key for {{ $value | humanizeDuration }}
+          runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-are-blocked
 
       - alert: JobsDeadLetters
         # increase() ignores the first value of a new counter, so the second expression covers it. The last one leaves invalid

@@ -61,6 +61,44 @@ tests:
               runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-wait-and-none-is-running
       - {eval_time: 12m, alertname: JobsNotProcessed}
 
+  - name: a queue that only waits for its rate raises no alert until its jobs stop ending
+    interval: 30s
+    input_series:
+      - {series: 'stanchion_jobs_backlog{instance="a", queue="labels", priority="4"}', values: '50x80'}
+      - {series: 'stanchion_jobs_in_flight{instance="a", queue="labels", priority="4"}', values: '0x80'}
+      # One job ends every five minutes, the last one after 20 minutes.
+      - {series: 'stanchion_jobs_attempts_total{instance="b", queue="labels", failed="false"}', values: '1x9 2x9 3x9 4x9 5x40'}
+      - {series: 'stanchion_jobs_attempts_total{instance="b", queue="mail", failed="false"}', values: '0+9x80'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: JobsNotProcessed}
+      - {eval_time: 19m, alertname: JobsNotProcessed}
+      - {eval_time: 26m, alertname: JobsNotProcessed}
+      - eval_time: 27m
+        alertname: JobsNotProcessed
+        exp_alerts:
+          - exp_labels: {severity: page, owner: backend, queue: labels}
+            exp_annotations:
+              summary: 50 jobs of labels wait and none is running
+              runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-wait-and-none-is-running
+
+  - name: a stuck concurrency key raises one alert, and a long line that keeps moving raises none
+    interval: 1m
+    input_series:
+      - {series: 'stanchion_jobs_blocking_seconds{instance="a", queue="erp", priority="4"}', values: '0+60x35 0x10'}
+      - {series: 'stanchion_jobs_blocking_seconds{instance="b", queue="erp", priority="4"}', values: '0+60x35 0x10'}
+      - {series: 'stanchion_jobs_blocked{instance="a", queue="exports", priority="4"}', values: '10000x45'}
+      - {series: 'stanchion_jobs_blocking_seconds{instance="a", queue="exports", priority="4"}', values: '3x45'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: JobsBlockedTooLong}
+      - eval_time: 31m
+        alertname: JobsBlockedTooLong
+        exp_alerts:
+          - exp_labels: {severity: ticket, owner: backend, queue: erp}
+            exp_annotations:
+              summary: A job of erp has blocked others with its concurrency key for 31m 0s
+              runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-are-blocked
+      - {eval_time: 36m, alertname: JobsBlockedTooLong}
+
   - name: the first dead letter of a queue raises an alert, and a later one raises another
     interval: 1m
     input_series:
