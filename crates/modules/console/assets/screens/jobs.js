@@ -1,12 +1,13 @@
 // Queues, jobs, dead letters, schedules, and the connections to brokers.
 import { api, caller, can } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { duration, number } from "../lib/format.js";
+import { duration, number, rateOf } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import {
   badge,
   card,
   empty,
+  notice,
   page,
   region,
   stat,
@@ -73,7 +74,7 @@ function queues(view) {
   const load = (/** @type {AbortSignal} */ signal) =>
     Promise.all([api.get("/v1/queues", { signal }), loadSwitches(signal)]);
   /** @param {Awaited<ReturnType<typeof load>>} data @returns {Child} */
-  function render([{ items, backlog, in_flight }, switches]) {
+  function render([{ items, rates, backlog, in_flight }, switches]) {
     const sum = (/** @type {"retrying" | "dead"} */ name) =>
       items.reduce((total, queue) => total + queue[name], 0);
     const totals = {
@@ -100,7 +101,11 @@ function queues(view) {
     );
     return [
       h("div", { class: "columns narrow" }, stats),
+      items
+        .filter((row) => row.blocking_seconds >= LONG_BLOCK_SECONDS)
+        .map(blockingNotice),
       table([...QUEUE_COLUMNS, pause], items, none),
+      rates?.length > 0 && card({ title: "Rates" }, table(RATE_COLUMNS, rates)),
     ];
   }
   const element = region(view, { load, render, every: 2000 });
@@ -112,6 +117,16 @@ const link = (label, path, query) =>
   can("jobs:admin")
     ? h("a", { href: href(["jobs", path], query) }, label)
     : label;
+
+/** A job that blocks others for this long gets a notice, well before the alert fires. */
+const LONG_BLOCK_SECONDS = 300;
+
+/** @param {Schemas["Queue"]} row */
+const blockingNotice = ({ queue, blocking_seconds }) =>
+  notice(
+    "warn",
+    `A job in “${queue}” has been blocking other jobs for ${duration(blocking_seconds * 1000)}.`,
+  );
 
 /** Shows a count, with zeros in the background. @param {number} value */
 const count = (value) =>
@@ -143,6 +158,14 @@ const QUEUE_COLUMNS = [
     kind: "number",
     cell: ({ scheduled, retrying }) => count(scheduled + retrying),
   },
+  {
+    title: "Blocked",
+    kind: "number",
+    cell: ({ blocked, queue }) =>
+      blocked > 0
+        ? link(number(blocked), "all", { queue, state: "blocked" })
+        : count(0),
+  },
   { title: "Parked", kind: "number", cell: ({ parked }) => count(parked) },
   {
     title: "Dead",
@@ -151,14 +174,21 @@ const QUEUE_COLUMNS = [
       dead > 0 ? link(number(dead), "dead", { queue }) : count(0),
   },
   {
-    title: "Wait time (p95)",
+    title: "Wait (p95)",
     kind: "number",
     cell: ({ wait_seconds }) =>
       duration(wait_seconds && wait_seconds.p95 * 1000),
   },
   {
-    title: "Run time (p95)",
+    title: "Run (p95)",
     kind: "number",
     cell: ({ run_seconds }) => duration(run_seconds && run_seconds.p95 * 1000),
   },
+];
+
+/** @type {Columns<Result<"get", "/v1/queues">["rates"][number]>} */
+const RATE_COLUMNS = [
+  { title: "Queue", cell: ({ queue }) => link(queue, "all", { queue }) },
+  { title: "Jobs started", cell: ({ rate }) => `At most ${rateOf(rate)}` },
+  { title: "Burst", kind: "number", cell: ({ burst }) => number(burst) },
 ];

@@ -1,10 +1,11 @@
 // A single job with its attempts, and the actions on it.
 import { api } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { duration, words } from "../../lib/format.js";
+import { duration, number, words } from "../../lib/format.js";
 import { formDialog } from "../../lib/forms.js";
 import { href } from "../../lib/router.js";
 import {
+  badge,
   button,
   card,
   facts,
@@ -28,6 +29,22 @@ export const TONES = {
   dead: "bad",
   cancelled: "neutral",
 };
+
+/** Shows a job's state. A blocked job links to the job that it waits for. @param {Job} job @returns {Child} */
+export function jobState({ state, blocked, blocked_by }) {
+  if (!blocked) return stateBadge(state, TONES);
+  return [
+    badge("Blocked", "warn"),
+    blocked_by && [
+      " by ",
+      h(
+        "a",
+        { href: href(["jobs", blocked_by]) },
+        h("code", {}, blocked_by.slice(-8)),
+      ),
+    ],
+  ];
+}
 
 /** @param {Job} job @param {() => unknown} changed @param {boolean} [small] */
 export function actions(
@@ -118,10 +135,14 @@ export async function jobPage(view, id) {
   function render(job) {
     const details = facts({
       State: [
-        stateBadge(job.state, TONES),
+        jobState(job),
         job.cancel_requested && job.state === "running" && " being cancelled",
       ],
       Queue: `${job.queue}, priority ${job.priority}`,
+      "Concurrency key": job.concurrency && [
+        h("code", {}, job.concurrency.key),
+        `, ${number(job.concurrency.max)} at a time`,
+      ],
       Failures: `${job.failures} of ${job.policy.max_attempts}`,
       Progress:
         job.progress && `${job.progress.percent}% ${job.progress.message}`,

@@ -4,8 +4,8 @@ import { fill, h } from "../../lib/dom.js";
 import { number, words } from "../../lib/format.js";
 import { input, select } from "../../lib/forms.js";
 import { href } from "../../lib/router.js";
-import { card, empty, paged, stateBadge, table, time } from "../../lib/ui.js";
-import { actions, TONES } from "./job.js";
+import { card, empty, paged, table, time } from "../../lib/ui.js";
+import { actions, jobState, TONES } from "./job.js";
 import { selection } from "./selection.js";
 
 /** @typedef {Schemas["Job"]} Job */
@@ -30,14 +30,21 @@ const REASONS = {
 /** @param {View} view */
 export function jobList(view) {
   const states = Object.keys(TONES).map((state) => [state, words(state)]);
-  const labels = { "": "Any state", ...Object.fromEntries(states) };
+  const labels = {
+    "": "Any state",
+    ...Object.fromEntries(states),
+    blocked: "Blocked",
+  };
   const state = select("state", labels, view.query.get("state"), {
     "aria-label": "State",
   });
   return jobs(
     view,
     state,
-    () => ({ state: state.value || undefined }),
+    () =>
+      state.value === "blocked"
+        ? { state: "waiting", blocked: true }
+        : { state: state.value || undefined },
     "No jobs",
   );
 }
@@ -122,10 +129,11 @@ function jobs(view, control, valueOf, title) {
       queue.suggest(items.map((job) => job.queue));
       kind.suggest(items.map((job) => job.kind));
       const text = view.query.size > 0 && "Nothing matches these filters.";
+      // “Select all that match” sends a filter that can name neither an id nor blocked jobs, so it would select more than this list.
+      const canSelectAll = !view.query.has("id") && !valueOf().blocked;
       return table(
         [
-          // “Select all that match” sends the filter, which cannot name an id.
-          selected.column(items, Boolean(next_cursor) && !view.query.has("id")),
+          selected.column(items, Boolean(next_cursor) && canSelectAll),
           ...columns(list.refresh),
         ],
         items,
@@ -171,7 +179,7 @@ const columns = (changed) => [
     ],
   },
   { title: "Queue", cell: ({ queue }) => queue },
-  { title: "State", cell: ({ state }) => stateBadge(state, TONES) },
+  { title: "State", cell: jobState },
   {
     title: "Attempts",
     kind: "number",

@@ -194,6 +194,33 @@ exports.jobs = async (user) => {
   await user.confirm("Pause");
   await user.until("/v1/webhooks", ({ items }) => items[0].paused);
   await user.audit();
+
+  // More than one page of blocked jobs, behind one that has its place.
+  const copy = { kind: "copy", queue: "erp", concurrency: { key: HOSTILE } };
+  const first = await enqueue("first", { ...copy, kind: "first" });
+  await user.api("POST", "/v1/jobs/bulk", { jobs: Array(30).fill(copy) });
+  await user.api("PUT", "/v1/queues/labels/rate", {
+    rate: { tokens: 10, period_seconds: 60 },
+    burst: 5,
+  });
+  await user.link("Queues").click();
+  await user.sees("10 per minute", user.row("labels"));
+  await user.link("30").waitFor();
+  await user.audit();
+  await user.link("30").click();
+  await user.page.getByLabel("Select this page").check();
+  await user.sees("25 selected");
+  assert.equal(await user.button("Select all that match").count(), 0);
+  await user.audit();
+  await user.press("Next");
+  await user.page.locator("tbody tr").nth(6).waitFor({ state: "detached" });
+  assert.equal(await user.row("Blocked by").count(), 5);
+  assert.equal(await user.link("first").count(), 0);
+  await user.link("copy").first().click();
+  await user.sees(`${HOSTILE}, 1 at a time`);
+  await user.audit();
+  await user.link(first.id.slice(-8)).click();
+  await user.sees(first.id);
 };
 
 exports.limits = async (user) => {
