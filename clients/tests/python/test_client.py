@@ -261,6 +261,29 @@ def test_the_writes_that_are_declared_repeatable_succeed_when_repeated(direct, f
     assert len(proxy.seen()) == 6
 
 
+def test_jobs_with_a_concurrency_key_take_turns(connect):
+    client, queue = connect(), unique()
+    first, second = [client.enqueue_job({"queue": queue, "kind": "test", "concurrency": {"key": "order-7"}})["id"] for _ in range(2)]
+    claim = {"worker": queue, "max": 2, "wait_seconds": 20, "lease_seconds": 600}
+    (running,) = client.claim_jobs(queue, claim)["jobs"]
+    (blocked,) = client.iterate_jobs(queue=queue, blocked=True)
+    assert (running["id"], blocked["id"], blocked["blocked_by"]) == (first, second, first)
+    assert blocked["concurrency"] == {"key": "order-7", "max": 1}
+    client.complete_job(first, {"attempt": running["attempt"], "lease": running["lease"]})
+    assert [job["id"] for job in client.claim_jobs(queue, claim)["jobs"]] == [second]
+
+
+def test_a_rate_holds_jobs_back_until_it_is_deleted(connect):
+    client, queue = connect(), unique()
+    rate = {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 2}
+    assert client.put_queue_rate(queue, rate) == rate
+    client.enqueue_jobs({"jobs": [{"queue": queue, "kind": "test"}] * 3})
+    claim = {"worker": queue, "max": 3, "lease_seconds": 600}
+    assert len(client.claim_jobs(queue, claim)["jobs"]) == 2
+    client.delete_queue_rate(queue)
+    assert len(client.claim_jobs(queue, {**claim, "wait_seconds": 20})["jobs"]) == 1
+
+
 def test_retries_honor_retry_after_and_are_bounded(connect, faults):
     proxy = faults("", "429:1", "pass", "503:3600", "lose", "lose")
     client = connect(proxy.url, max_retries=1)

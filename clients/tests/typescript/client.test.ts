@@ -216,6 +216,31 @@ test("a count that ends early has an unknown outcome", async () => {
   assert.deepEqual([cause.type, cause.problem.summary], ["bad-request", { updated: 0, unchanged: 0, superseded: 0, failed: 1 }]);
 });
 
+test("jobs with a concurrency key take turns", async () => {
+  const queue = unique();
+  const job = { queue, kind: "test", concurrency: { key: "order-7" } };
+  const first = await direct.enqueueJob(job);
+  const second = await direct.enqueueJob(job);
+  const claim = async () => (await direct.claimJobs(queue, { worker: queue, max: 2, wait_seconds: 20, lease_seconds: 600 })).jobs;
+  const [running, ...others] = await claim();
+  assert.deepEqual([running.id, others], [first.id, []]);
+  const [blocked] = await collect(direct.iterateJobs({ queue, blocked: true }));
+  assert.deepEqual([blocked.id, blocked.blocked_by, blocked.concurrency], [second.id, first.id, { key: "order-7", max: 1 }]);
+  await direct.completeJob(first.id, { attempt: running.attempt, lease: running.lease });
+  assert.equal((await claim())[0].id, second.id);
+});
+
+test("a rate holds jobs back until it is deleted", async () => {
+  const queue = unique();
+  const rate = { rate: { tokens: 1, period_seconds: 3600 }, burst: 2 };
+  assert.deepEqual(await direct.putQueueRate(queue, rate), rate);
+  await direct.enqueueJobs({ jobs: Array(3).fill({ queue, kind: "test" }) });
+  const claim = { worker: queue, max: 3, lease_seconds: 600 };
+  assert.equal((await direct.claimJobs(queue, claim)).jobs.length, 2);
+  await direct.deleteQueueRate(queue);
+  assert.equal((await direct.claimJobs(queue, { ...claim, wait_seconds: 20 })).jobs.length, 1);
+});
+
 test("retries honor Retry-After and are bounded", async () => {
   const { client, seen } = await faulty("", "429:1", "pass", "503:3600", "lose", "lose", "lose", "lose");
   await client.listLocations();
