@@ -71,6 +71,10 @@ pub(crate) fn keep_omitted(sent: &str, stored: Option<&str>) -> Result<String, P
             merged.job.entry(field).or_insert(value);
         }
     }
+    // Release 0.2 would skip the schedule for this field, even after its key was removed.
+    merged
+        .job
+        .retain(|field, value| field != "concurrency" || value.get() != "null");
     serde_json::to_string(&merged).map_err(|_| ProblemKind::INTERNAL.into())
 }
 

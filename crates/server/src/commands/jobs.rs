@@ -379,7 +379,12 @@ fn cells(row: &JobRow) -> [String; 3] {
         "{}/{}  {}  attempt {}  {end}",
         row.queue, row.priority, row.kind, row.attempt
     );
-    [row.id.to_string(), row.state.as_str().to_owned(), details]
+    let state = if row.blocked {
+        "blocked"
+    } else {
+        row.state.as_str()
+    };
+    [row.id.to_string(), state.to_owned(), details]
 }
 
 /// JSON form of a job. The arguments and the result stay text, because `Value` rounds numbers.

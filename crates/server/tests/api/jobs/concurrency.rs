@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_testkit::{eventually, hold};
 
@@ -14,6 +15,7 @@ on_both_databases! {
     a_blocked_job_names_the_job_that_it_waits_for
     jobs_with_an_idempotency_key_need_not_wait_for_a_sweep
     an_invalid_limit_enqueues_nothing
+    a_schedule_whose_key_was_removed_is_stored_without_the_field
     the_erp_ends_with_the_newest_version_of_every_order
 }
 
@@ -82,6 +84,25 @@ async fn an_invalid_limit_enqueues_nothing(client: Client) {
         client.post("/v1/jobs", job).invalid_at(pointer).await;
     }
     assert_eq!(client.count("/v1/jobs").await, 0);
+}
+
+/// Release 0.2 skips a schedule that has the field.
+async fn a_schedule_whose_key_was_removed_is_stored_without_the_field(client: Client) {
+    let job = json!({"kind": "greet", "queue": "mail"});
+    let put = async |more: Value| {
+        let schedule = json!({"cron": "@yearly", "job": merged(job.clone(), &more)});
+        let request = client.world.request(Method::PUT, "/v1/schedules/yearly");
+        let stored = request
+            .bearer_auth(&client.worker)
+            .json(&schedule)
+            .fetch()
+            .ok()
+            .await;
+        stored["definition"]["job"].clone()
+    };
+    put(of_order(7)).await;
+    assert_eq!(put(json!({})).await, merged(job.clone(), &of_order(7)));
+    assert_eq!(put(json!({"concurrency": null})).await, job);
 }
 
 /// The guide's recipe. Each order is edited while its first job copies the old version, and that copy is the slow one.

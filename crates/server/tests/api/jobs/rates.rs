@@ -101,5 +101,8 @@ async fn an_invalid_rate_leaves_the_old_one_in_force(client: Client) {
     ] {
         put(&client, &invalid).invalid_at(pointer).await;
     }
+    let reserved = client.world.request(Method::PUT, "/v1/queues/images/rate");
+    let reserved = reserved.bearer_auth(&client.admin).json(&rate(1, 1, 1));
+    reserved.fetch().refused(403, "forbidden").await;
     assert_eq!(client.get("/v1/queues").await, before);
 }

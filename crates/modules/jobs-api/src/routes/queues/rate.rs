@@ -60,7 +60,8 @@ impl From<(QueueName, Rate)> for RatedQueue {
 /// Set the rate of a queue
 ///
 /// All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token too. A new
-/// rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe.
+/// rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe. The server's own queues,
+/// such as `images`, get 403.
 #[utoipa::path(put, path = "/v1/queues/{queue}/rate", tag = "jobs", request_body = QueueRate,
     params(("queue" = String, Path, description = "Name of the queue", pattern = "^[a-z][a-z0-9._-]{0,63}$")),
     responses((status = 200, description = "The rate", body = QueueRate), PutRateProblems))]
@@ -71,6 +72,11 @@ pub(crate) async fn put_queue_rate(
     input: Strict<QueueRate>,
 ) -> Result<Json<QueueRate>, Problem> {
     caller.require_queue(queue.as_str())?;
+    if api.own_kinds.has_queue(&queue) {
+        let detail =
+            format!("the queue `{queue}` is reserved for the server, and cannot have a rate");
+        return Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail));
+    }
     let input = input.value;
     let period = Duration::from_secs(input.rate.period_seconds);
     let rate = Rate::new(input.rate.tokens, period, input.burst).map_err(to_problem)?;
