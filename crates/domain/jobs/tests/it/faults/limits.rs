@@ -9,7 +9,7 @@ use stanchion_kernel::Timestamp;
 use super::WORKERS;
 use super::process::SLOTS;
 
-const PER_SECOND: u32 = 25;
+const PER_SECOND: u32 = 50;
 const BURST: u32 = 5;
 
 /// Returns the queue that has a rate.
@@ -21,14 +21,14 @@ pub(super) fn rate() -> Rate {
     Rate::new(PER_SECOND, Duration::from_secs(1), BURST).expect("a rate")
 }
 
-/// Gives every seventh job a key, and puts 250 of the first jobs into the queue with the rate.
+/// Gives every seventh job a key, and puts 200 of the first jobs into the queue with the rate.
 pub(super) fn limited(mut job: NewJob, number: u64) -> NewJob {
     if number.is_multiple_of(7) {
         let key = number % 11;
         let max = if key < 8 { 1 } else { 3 };
         job.concurrency = Some(Concurrency::new(key.to_string(), max).expect("a limit"));
     }
-    if number < 1000 && number.is_multiple_of(4) {
+    if number < 400 && number.is_multiple_of(2) {
         job.queue = paced_queue();
     }
     job
