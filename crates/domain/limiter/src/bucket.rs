@@ -56,8 +56,8 @@ pub struct Level {
 }
 
 impl Shape {
-    /// Constants of a receipt: a bucket whose only token is missing while a cost must not be applied again.
-    pub(crate) const RECEIPT: Self = Self {
+    /// Constants of a marker: a bucket whose only token is missing while a cost must not be applied again.
+    pub(crate) const MARKER: Self = Self {
         units_per_token: RETRY_WINDOW.as_secs() * 1_000_000,
         units_per_micro: 1,
         burst: 1,

@@ -23,8 +23,8 @@ pub struct BucketRef {
     pub shape: Shape,
     /// Content of the bucket if the store does not have it.
     pub origin: Origin,
-    /// Key of the receipt of a postpaid cost or a refund. While the store has it, the cost counts as 0.
-    pub receipt: Option<String>,
+    /// Key of the marker of a postpaid cost or a refund. While the store has it, the cost counts as 0.
+    pub marker: Option<String>,
 }
 
 impl BucketRef {
@@ -37,7 +37,7 @@ impl BucketRef {
     /// Keys of all rows of a database on which an operation on this bucket depends.
     pub fn rows(&self) -> impl Iterator<Item = String> {
         let own = [self.key.clone(), self.overflow_key()];
-        own.into_iter().chain(self.receipt.clone())
+        own.into_iter().chain(self.marker.clone())
     }
 }
 
@@ -176,15 +176,15 @@ pub(crate) fn bucket_of(limit: &Limit, key: &str) -> BucketRef {
         key: format!("{}:{key}", limit.namespace()),
         shape: limit.shape(),
         origin: limit.origin().clone(),
-        receipt: None,
+        marker: None,
     }
 }
 
-/// The bucket of a postpaid cost or a refund, with its receipt.
-pub(crate) fn bucket_with_receipt(check: &Check<'_>) -> BucketRef {
-    let receipt = |id| bucket_of(&check.limit().receipts(), id).key;
+/// The bucket of a postpaid cost or a refund, with its marker.
+pub(crate) fn bucket_with_marker(check: &Check<'_>) -> BucketRef {
+    let marker = |id| bucket_of(&check.limit().markers(), id).key;
     BucketRef {
-        receipt: check.id().map(receipt),
+        marker: check.id().map(marker),
         ..bucket_of(check.limit(), check.key())
     }
 }

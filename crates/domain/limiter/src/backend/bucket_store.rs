@@ -3,7 +3,7 @@ use std::fmt;
 use async_trait::async_trait;
 
 use super::{Backend, LeaseRequest, LendResult, Lender, Settled, all_differ};
-use crate::operation::{Operation, Response, bucket_of, bucket_with_receipt, check_of};
+use crate::operation::{Operation, Response, bucket_of, bucket_with_marker, check_of};
 use crate::{Check, Decision, Limit, LimiterError};
 
 /// A store of buckets that performs each [`Operation`] completely or not at all. Every such store is a [`Backend`] and a
@@ -27,7 +27,7 @@ impl<S: BucketStore> Backend for S {
     }
 
     async fn charge(&self, check: Check<'_>) -> Result<Decision, LimiterError> {
-        let bucket = bucket_with_receipt(&check);
+        let bucket = bucket_with_marker(&check);
         let response = self
             .perform(Operation::Charge(bucket, check.cost()))
             .await?;
@@ -35,7 +35,7 @@ impl<S: BucketStore> Backend for S {
     }
 
     async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
-        let bucket = bucket_with_receipt(&check);
+        let bucket = bucket_with_marker(&check);
         let refund = Operation::Refund(bucket, check.cost());
         self.perform(refund).await.map(drop)
     }

@@ -76,7 +76,7 @@ impl Rows {
     fn room(&self, operations: &[Operation]) -> Counts {
         let counts = self.counts();
         let buckets = operations.iter().flat_map(Operation::buckets);
-        let keys = buckets.flat_map(|bucket| bucket.receipt.iter().chain([&bucket.key]));
+        let keys = buckets.flat_map(|bucket| bucket.marker.iter().chain([&bucket.key]));
         let room = |name: &str| {
             self.max_buckets
                 .saturating_sub(*counts.get(name).unwrap_or(&0))

@@ -332,20 +332,20 @@ impl Backend for Gossip {
     }
 
     async fn charge(&self, check: Check<'_>) -> Result<Decision, LimiterError> {
-        let id = bucket_without_receipt(&check)?;
+        let id = bucket_without_marker(&check)?;
         let now_us = micros(&self.node.clock);
         self.node.state().charge(id, &check, now_us)
     }
 
     async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
-        let id = bucket_without_receipt(&check)?;
+        let id = bucket_without_marker(&check)?;
         let now_us = micros(&self.node.clock);
         self.node.state().refund(&id, &check, now_us)
     }
 }
 
 /// The bucket of a postpaid cost or a refund. A retry can reach another node before the news of the first attempt.
-fn bucket_without_receipt(check: &Check<'_>) -> Result<BucketId, LimiterError> {
+fn bucket_without_marker(check: &Check<'_>) -> Result<BucketId, LimiterError> {
     match check.id() {
         Some(_) => Err(LimiterError::IdsUnsupported),
         None => Ok(id_of(check)),

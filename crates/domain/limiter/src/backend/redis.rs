@@ -172,7 +172,7 @@ impl Redis {
             key: format!("{prefix}:{{{tag}}}:{name}:{key}"),
             shape: limit.shape(),
             origin: limit.origin().clone(),
-            receipt: None,
+            marker: None,
         };
         (tag, bucket)
     }
@@ -190,7 +190,7 @@ impl Redis {
             let (tag, mut bucket) = self.bucket(check.limit(), check.key(), first + n);
             let name = bucket.key.strip_suffix(check.key()).unwrap_or_default();
             let name = name.trim_end_matches(':');
-            bucket.receipt = check.id().map(|id| format!("{name}#ids:{id}"));
+            bucket.marker = check.id().map(|id| format!("{name}#ids:{id}"));
             let cost = match check.cost() {
                 MAX_COST => MAX_COST,
                 cost => (cost + u64::from(n)) / u64::from(parts),

@@ -158,14 +158,14 @@ impl Limit {
         }
     }
 
-    /// The limit whose buckets are the receipts of this one, by id. They have their own bound.
-    pub(crate) fn receipts(&self) -> Self {
-        let receipts = Self {
-            shape: Shape::RECEIPT,
+    /// The limit whose buckets are the markers of this one, by id. They have their own bound.
+    pub(crate) fn markers(&self) -> Self {
+        let markers = Self {
+            shape: Shape::MARKER,
             origin: Origin::default(),
             ..self.clone()
         };
-        receipts.with_initial(Initial::Full).with_own_buckets("ids")
+        markers.with_initial(Initial::Full).with_own_buckets("ids")
     }
 
     pub(crate) fn namespace(&self) -> &LimitName {

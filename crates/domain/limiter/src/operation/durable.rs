@@ -56,11 +56,11 @@ impl DurableBuckets {
         self.assumed_missing.difference(&self.created)
     }
 
-    /// Whether there is room for the receipt of an operation, or it needs none.
+    /// Whether there is room for the marker of an operation, or it needs none.
     #[must_use]
     pub fn may_perform(&self, operation: &Operation) -> bool {
-        let mut receipts = operation.buckets().flat_map(|bucket| &bucket.receipt);
-        receipts.all(|key| self.loaded.contains_key(key) || self.has_room(key))
+        let mut markers = operation.buckets().flat_map(|bucket| &bucket.marker);
+        markers.all(|key| self.loaded.contains_key(key) || self.has_room(key))
     }
 
     /// Performs an operation at a moment of the store's clock.
@@ -149,20 +149,20 @@ impl DurableBuckets {
         }
     }
 
-    /// Stores the receipt of a cost and returns the cost, or returns 0 for a retry.
+    /// Stores the marker of a cost and returns the cost, or returns 0 for a retry.
     fn once(&mut self, now_us: u64, bucket: &BucketRef, cost: u64) -> u64 {
-        let Some(key) = &bucket.receipt else {
+        let Some(key) = &bucket.marker else {
             return cost;
         };
         if self
             .loaded
             .get_mut(key)
-            .is_some_and(|receipt| !receipt.is_full(now_us))
+            .is_some_and(|marker| !marker.is_full(now_us))
         {
             return 0;
         }
-        let receipt = LendingBucket::new(Bucket::empty(now_us), Shape::RECEIPT);
-        self.insert(key.clone(), receipt);
+        let marker = LendingBucket::new(Bucket::empty(now_us), Shape::MARKER);
+        self.insert(key.clone(), marker);
         cost
     }
 

@@ -138,7 +138,7 @@ impl Shard {
         }
     }
 
-    /// Stores the receipt of a cost with an id. Returns the check, with a cost of 0 if it is a retry.
+    /// Stores the marker of a cost with an id. Returns the check, with a cost of 0 if it is a retry.
     pub(super) fn once<'a>(
         &mut self,
         check: Check<'a>,
@@ -147,15 +147,15 @@ impl Shard {
         let Some(id) = check.id() else {
             return Ok(check);
         };
-        let receipts = check.limit().receipts();
-        let receipt = Check::new(&receipts, id, 1)?;
-        if !self.peek(&receipt, now_us).holds {
+        let markers = check.limit().markers();
+        let marker = Check::new(&markers, id, 1)?;
+        if !self.peek(&marker, now_us).holds {
             return Check::postpaid(check.limit(), check.key(), 0);
         }
-        if self.known(&receipt, now_us).is_none() && !self.make_room(&receipt, now_us) {
+        if self.known(&marker, now_us).is_none() && !self.make_room(&marker, now_us) {
             return Err(LimiterError::TooManyBuckets);
         }
-        self.take(&receipt, now_us);
+        self.take(&marker, now_us);
         Ok(check)
     }
 

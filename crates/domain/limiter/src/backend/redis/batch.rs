@@ -23,11 +23,11 @@ pub(super) fn takes(operation: &Operation) -> bool {
 }
 
 /// Whether an operation may be sent again when its outcome is unknown. A repeated check takes at most twice, and leases have an
-/// identity; without a receipt, a repeated refund would create tokens, and a repeated postpaid cost a debt.
+/// identity; without a marker, a repeated refund would create tokens, and a repeated postpaid cost a debt.
 pub(super) fn is_repeatable(operation: &Operation) -> bool {
     match operation {
         Operation::Charge(bucket, cost) | Operation::Refund(bucket, cost) => {
-            *cost == 0 || bucket.receipt.is_some()
+            *cost == 0 || bucket.marker.is_some()
         }
         _ => true,
     }
@@ -88,8 +88,8 @@ impl Arguments {
     }
 
     fn operation(&mut self, operation: &Operation) {
-        for receipt in operation.buckets().flat_map(|bucket| &bucket.receipt) {
-            self.keys.push(receipt.clone());
+        for marker in operation.buckets().flat_map(|bucket| &bucket.marker) {
+            self.keys.push(marker.clone());
             self.word("once");
             self.count(self.keys.len());
             self.number(micros(RETRY_WINDOW) / 1_000);

@@ -6,7 +6,7 @@
 --   check n (bucket cost)*n                          takes all costs or none
 --   charge bucket cost                               takes a cost, below zero if necessary
 --   refund bucket cost                               returns a cost; from 2^53 on it resets the bucket
---   once receipt milliseconds (charge or refund)     counts the cost as 0 while the receipt, an index in KEYS, exists
+--   once marker milliseconds (charge or refund)     counts the cost as 0 while the marker, an index in KEYS, exists
 --   lend bucket id tokens microseconds n (settled)*n settles leases, and grants one
 --   settle bucket n (settled)*n                      settles leases
 -- A bucket is its index in KEYS and its shape: units per token, units per microsecond, and tokens of a full bucket.
@@ -413,8 +413,8 @@ function calls.refund(is_retry)
 end
 
 function calls.once()
-    local receipt = KEYS[number() + 2]
-    local is_retry = not redis.call('SET', receipt, '', 'NX', 'PX', word())
+    local marker = KEYS[number() + 2]
+    local is_retry = not redis.call('SET', marker, '', 'NX', 'PX', word())
     return calls[word()](is_retry)
 end
 

@@ -67,7 +67,7 @@ pub(super) async fn take_tokens(
                 initial: Initial::Full,
                 ..Origin::default()
             },
-            receipt: None,
+            marker: None,
         };
         queue.probe(Operation::Check(vec![(bucket, 1)]))
     });
