@@ -4,6 +4,7 @@ pub mod autoscale;
 mod breach;
 pub mod guard;
 pub mod limiter;
+pub mod quota;
 mod random;
 mod recorder;
 pub mod stock;

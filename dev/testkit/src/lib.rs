@@ -23,6 +23,7 @@ pub mod relevance;
 mod repository;
 mod server;
 mod sqlite;
+mod time_zone;
 mod timeouts;
 mod waiting;
 
@@ -50,5 +51,6 @@ pub use server::Server;
 pub use sqlite::SqliteFile;
 pub use stanchion_kernel::{Clock, ManualClock};
 pub use tempfile::TempDir;
+pub use time_zone::time_zone_at_noon;
 pub use timeouts::GENEROUS_TIMEOUTS;
 pub use waiting::{eventually, hold, within};

@@ -41,9 +41,14 @@ pub enum LimiterError {
         "gossip cannot recognize a retry; send no idempotency key, or keep the buckets in the database or in Redis"
     )]
     IdsUnsupported,
-    /// The backend has no room for another id of a cost, or gossip has none for another bucket.
+    /// The backend has no room for another id of a cost or another receipt, or gossip has none for another bucket.
     #[error("too many buckets are in use")]
     TooManyBuckets,
+    /// The receipt was not issued for this bucket, or is too old.
+    #[error(
+        "the receipt is more than a minute old, or was not issued for this limit and bucket key"
+    )]
+    InvalidReceipt,
 }
 
 impl LimiterError {

@@ -31,7 +31,7 @@ pub use error::LimiterError;
 pub use limiter::Limiter;
 pub use model::{
     Check, Decision, Fallback, InvalidLimit, Limit, LimitName, MAX_KEY, MAX_NAME, MAX_PARTS,
-    RETRY_WINDOW, Rate,
+    Period, Quota, RECEIPT_LIFETIME, RETRY_WINDOW, Rate, Receipt,
 };
 pub use origin::{Initial, LimitHistory, Origin, Start};
 pub use owned_check::{OwnedCheck, Verdict, policy_field};

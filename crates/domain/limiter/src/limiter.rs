@@ -6,7 +6,7 @@ use stanchion_kernel::Clock;
 
 use crate::backend::{Backend, MAX_CHECKS};
 use crate::observe::Observed;
-use crate::{Check, Decision, Fallback, Limit, LimitName, LimiterError};
+use crate::{Check, Decision, Fallback, Limit, LimitName, LimiterError, Receipt};
 
 /// Limits of a server and the backend of their buckets. Cheap to clone; all clones share them.
 #[derive(Clone, Debug)]
@@ -180,5 +180,25 @@ impl Limiter {
     /// As for [`Backend::refund`].
     pub async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
         self.0.backend.refund(check).await
+    }
+
+    /// Gives back the tokens that a check [with this receipt](Check::with_receipt) has taken. A second call changes nothing, and neither
+    /// does a call after the end of a quota's period.
+    ///
+    /// # Errors
+    /// [`LimiterError::InvalidReceipt`] unless the receipt was recorded for this bucket within
+    /// [`RECEIPT_LIFETIME`](crate::RECEIPT_LIFETIME), [`LimiterError::InvalidKey`], and errors of the backend.
+    pub async fn return_tokens(
+        &self,
+        limit: &Arc<Limit>,
+        key: &str,
+        receipt: Receipt,
+    ) -> Result<(), LimiterError> {
+        if !limit.is_durable() {
+            return Err(LimiterError::InvalidReceipt);
+        }
+        let limit = self.for_key(limit, key);
+        let check = Check::new(&limit, key, 0)?.with_receipt(Some(receipt));
+        self.refund(check).await
     }
 }

@@ -1,15 +1,19 @@
 //! Operations on the buckets of a store that servers share, and their results. Pure: `now` is an argument.
 
 mod durable;
+mod row;
+mod usage;
 
 use std::time::Duration;
 
 use crate::backend::{Epoch, LeaseId, LeaseRequest, LendResult, MAX_SETTLED, Settled};
 use crate::bucket::{Level, Shape};
 use crate::lease::store_end_us;
-use crate::{Check, Decision, Limit, LimiterError, Origin, overflow};
+use crate::{Check, Decision, Limit, LimiterError, Origin, Quota, overflow};
 
 pub use durable::DurableBuckets;
+pub use row::{ReceiptRecord, Row};
+pub use usage::Usage;
 
 /// End of the namespace of overflow buckets.
 pub(crate) const OVERFLOW: &str = "#overflow";
@@ -25,6 +29,10 @@ pub struct BucketRef {
     pub origin: Origin,
     /// Key of the marker of a postpaid cost or a refund. While the store has it, the cost counts as 0.
     pub marker: Option<String>,
+    /// Calendar of a quota. A database then counts the tokens of each period, up to the burst.
+    pub quota: Option<Quota>,
+    /// Key of a receipt in a database. A check records its cost there, and a refund returns that cost instead of its own.
+    pub receipt: Option<String>,
 }
 
 impl BucketRef {
@@ -37,7 +45,9 @@ impl BucketRef {
     /// Keys of all rows of a database on which an operation on this bucket depends.
     pub fn rows(&self) -> impl Iterator<Item = String> {
         let own = [self.key.clone(), self.overflow_key()];
-        own.into_iter().chain(self.marker.clone())
+        own.into_iter()
+            .chain(self.marker.clone())
+            .chain(self.receipt.clone())
     }
 }
 
@@ -75,7 +85,7 @@ pub enum Operation {
 /// Result of an operation in a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Response {
-    /// Whether the tokens were taken or lent.
+    /// Whether the tokens were taken or lent. A refund is granted unless its receipt is invalid.
     pub granted: bool,
     /// Whether a quarantine is a reason for the denial.
     pub is_quarantined: bool,
@@ -101,13 +111,17 @@ impl Operation {
     /// Requests a lease from a bucket of a store whose clock may drift.
     ///
     /// # Errors
-    /// [`LimiterError::InvalidLease`] and [`LimiterError::CostAboveBurst`] when the request is out of bounds.
+    /// [`LimiterError::InvalidLease`] and [`LimiterError::CostAboveBurst`] when the request is out of bounds, and
+    /// [`LimiterError::Config`] for a quota.
     pub(crate) fn lend(
         bucket: BucketRef,
         request: &LeaseRequest<'_>,
         drift: f64,
     ) -> Result<Self, LimiterError> {
         request.check()?;
+        if bucket.quota.is_some() {
+            return Err(LimiterError::Config("a quota has no leases".to_owned()));
+        }
         let cost = request.tokens;
         let burst = bucket.shape.burst();
         if cost > burst {
@@ -171,12 +185,26 @@ impl Response {
 
 /// The bucket of a key.
 pub(crate) fn bucket_of(limit: &Limit, key: &str) -> BucketRef {
+    // Release 0.2 cannot read the row of a quota, so it must not find one under the key of its bucket.
+    let label = limit.quota().map_or("", |_| "#quota");
     BucketRef {
         // The name of a limit has no colon.
-        key: format!("{}:{key}", limit.namespace()),
+        key: format!("{}{label}:{key}", limit.namespace()),
         shape: limit.shape(),
         origin: limit.origin().clone(),
         marker: None,
+        quota: limit.quota().cloned(),
+        receipt: None,
+    }
+}
+
+/// The bucket of a check, with its receipt. The receipt's key names the bucket, so that no other one can use it.
+fn bucket_with_receipt(check: &Check<'_>) -> BucketRef {
+    let namespace = check.limit().namespace();
+    let receipt = |receipt| format!("{namespace}#receipts:{receipt}:{}", check.key());
+    BucketRef {
+        receipt: check.receipt().map(receipt),
+        ..bucket_of(check.limit(), check.key())
     }
 }
 
@@ -185,7 +213,7 @@ pub(crate) fn bucket_with_marker(check: &Check<'_>) -> BucketRef {
     let marker = |id| bucket_of(&check.limit().markers(), id).key;
     BucketRef {
         marker: check.id().map(marker),
-        ..bucket_of(check.limit(), check.key())
+        ..bucket_with_receipt(check)
     }
 }
 
@@ -194,7 +222,7 @@ pub(crate) fn check_of(checks: &[Check<'_>]) -> Operation {
     let checks = checks.iter();
     Operation::Check(
         checks
-            .map(|check| (bucket_of(check.limit(), check.key()), check.cost()))
+            .map(|check| (bucket_with_receipt(check), check.cost()))
             .collect(),
     )
 }

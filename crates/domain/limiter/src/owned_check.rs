@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::{Check, Decision, Limit, LimitName, Limiter, LimiterError};
+use crate::{Check, Decision, Limit, LimitName, Limiter, LimiterError, Receipt};
 
 /// Largest integer of a structured field (RFC 9651).
 const MAX_INTEGER: u64 = 999_999_999_999_999;
@@ -19,6 +19,8 @@ pub struct OwnedCheck {
     pub is_postpaid: bool,
     /// Id of a postpaid cost; see [`Check::with_id`].
     pub id: Option<String>,
+    /// Receipt for the tokens; see [`Check::with_receipt`].
+    pub receipt: Option<Receipt>,
 }
 
 impl OwnedCheck {
@@ -30,6 +32,7 @@ impl OwnedCheck {
             cost: 1,
             is_postpaid: false,
             id: None,
+            receipt: None,
         }
     }
 
@@ -69,6 +72,7 @@ impl Limiter {
                 Check::new
             };
             check(&owned_check.limit, &owned_check.key, owned_check.cost)?
+                .with_receipt(owned_check.receipt)
                 .with_id(owned_check.id.as_deref())
         });
         let checks = checks.collect::<Result<Vec<_>, _>>()?;
@@ -171,13 +175,17 @@ pub fn policy_field<'a>(limits: impl IntoIterator<Item = &'a Limit>) -> String {
 
 /// Whole seconds in which an empty bucket fills.
 fn window_seconds(limit: &Limit) -> u64 {
-    let whole = u128::from(limit.burst()) * limit.rate().period().as_micros();
-    let window_us = whole.div_ceil(u128::from(limit.rate().tokens().max(1)));
+    let rate = limit.nominal_rate();
+    let whole = u128::from(limit.burst()) * rate.period().as_micros();
+    let window_us = whole.div_ceil(u128::from(rate.tokens().max(1)));
     u64::try_from(window_us.div_ceil(1_000_000)).unwrap_or(u64::MAX)
 }
 
-/// Time until the bucket has one more whole token; zero if it is full.
+/// Time until the bucket has one more whole token; zero if it is full. A quota gets all of its tokens when it resets.
 fn until_next_token(limit: &Limit, decision: &Decision) -> Duration {
+    if limit.quota().is_some() {
+        return decision.reset_after;
+    }
     let shape = limit.shape();
     let later_tokens = decision
         .burst

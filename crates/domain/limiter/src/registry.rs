@@ -33,22 +33,37 @@ pub const TOPIC: &str = "limit";
 /// Largest number of stored limits.
 pub const MAX_STORED: usize = 1_000;
 
-const FIND: &str = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, durable, placement, version, updated_at
+const FIND: &str = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, durable, placement,
+        version, updated_at, quota_period, quota_time_zone
     FROM stanchion_limiter.limits WHERE name = $1";
 
 /// The tables of this crate.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "limiter",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/postgres/0001_init.sql"),
-    }],
+    sqlite: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/sqlite/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "quotas",
+            sql: include_str!("../migrations/sqlite/0002_quotas.sql"),
+        },
+    ],
+    postgres: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/postgres/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "quotas",
+            sql: include_str!("../migrations/postgres/0002_quotas.sql"),
+        },
+    ],
 };
 
 /// A stored limit.
@@ -101,6 +116,11 @@ pub enum RegistryError {
         /// Current version; `None` when there is no such limit.
         current: Option<i64>,
     },
+    /// The change would give a quota another period or time zone, or turn it into a token bucket.
+    #[error(
+        "a quota's period and time zone cannot change; create another limit, or delete this one first"
+    )]
+    QuotaChanged,
     /// The largest number of limits is reached.
     #[error("no more than {MAX_STORED} limits can be stored")]
     Full,
@@ -191,7 +211,8 @@ impl Registry {
     /// # Errors
     /// Those of the database.
     pub async fn list(&self) -> Result<Vec<Stored>, StoreError> {
-        let sql = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, durable, placement, version, updated_at
+        let sql = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, durable, placement,
+                version, updated_at, quota_period, quota_time_zone
             FROM stanchion_limiter.limits ORDER BY name";
         let list =
             Query::new("limit_list", sql).read(&self.0.store, |row| skip_invalid(stored(row)));

@@ -7,7 +7,7 @@ use stanchion_limiter::Start;
 use stanchion_limiter::backend::{Epoch, Settled};
 use stanchion_limiter::bucket::{Bucket, Level};
 use stanchion_limiter::lease::{LeaseRecord, LendingBucket};
-use stanchion_limiter::operation::{BucketRef, DurableBuckets, Operation, Response};
+use stanchion_limiter::operation::{BucketRef, DurableBuckets, Operation, Response, Row};
 
 use super::Store;
 use super::setup::Setup;
@@ -105,7 +105,7 @@ impl Node {
         }
         let loaded = operation.buckets().filter_map(|bucket| {
             let row = rows.get(&bucket.key)?;
-            Some((bucket.key.clone(), LendingBucket::from_bytes(row)?))
+            Some((bucket.key.clone(), Row::from_bytes(row)?))
         });
         let mut buckets = DurableBuckets::new(loaded.collect());
         let response = buckets.perform(now_us, operation);

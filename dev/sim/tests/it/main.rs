@@ -3,5 +3,6 @@
 mod autoscale;
 mod guard;
 mod limiter;
+mod quota;
 mod seeds;
 mod stock;

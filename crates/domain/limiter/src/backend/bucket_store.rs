@@ -23,7 +23,12 @@ impl<S: BucketStore> Backend for S {
         all_differ(checks)?;
         let response = self.perform(check_of(checks)).await?;
         let limits: Vec<_> = checks.iter().map(Check::limit).collect();
-        response.decisions(&limits, |_| 0)
+        let mut decisions = response.decisions(&limits, |_| 0)?;
+        for (check, decision) in checks.iter().zip(&mut decisions) {
+            decision.has_receipt =
+                decision.allowed && check.cost() > 0 && check.receipt().is_some();
+        }
+        Ok(decisions)
     }
 
     async fn charge(&self, check: Check<'_>) -> Result<Decision, LimiterError> {
@@ -37,7 +42,11 @@ impl<S: BucketStore> Backend for S {
     async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
         let bucket = bucket_with_marker(&check);
         let refund = Operation::Refund(bucket, check.cost());
-        self.perform(refund).await.map(drop)
+        if self.perform(refund).await?.granted {
+            Ok(())
+        } else {
+            Err(LimiterError::InvalidReceipt)
+        }
     }
 }
 

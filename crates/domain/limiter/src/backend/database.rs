@@ -16,8 +16,7 @@ use super::BucketStore;
 use super::calls::{
     CallQueue, PendingCall, ROW_LOCKED, Reply, WaitingCalls, breaker_config, reply, unavailable,
 };
-use crate::lease::LendingBucket;
-use crate::operation::{BucketRef, DurableBuckets, Operation, Response, namespace};
+use crate::operation::{BucketRef, DurableBuckets, Operation, Response, Row, namespace};
 use crate::{LimiterError, observe};
 
 /// Most operations that wait for the database. Further ones fail immediately.
@@ -32,8 +31,6 @@ const ATTEMPTS: usize = 5;
 pub const PRUNE_STEP: u32 = 1_000;
 /// Rows are kept until a multiple of this period, so that most updates leave the index alone.
 const PRUNE_PERIOD_US: u64 = 600_000_000;
-/// Shortest time for which the row of a full bucket is kept. An open transaction with an earlier time may still need it.
-const KEEP_FULL_US: u64 = 60_000_000;
 
 /// Buckets in the service's own database, which all servers share.
 ///
@@ -46,6 +43,8 @@ const KEEP_FULL_US: u64 = 60_000_000;
 ///
 /// Each limit has a bounded number of partly used buckets. Further keys share 256 overflow buckets, which admit no more for any key.
 /// [`Database::prune`] counts the buckets, so servers can exceed the bound by those that other servers have created since.
+///
+/// It is the only backend that keeps [quotas](crate::Quota) and [receipts](crate::Receipt). Both are rows beside the buckets.
 ///
 /// It is meant to stand behind [`Leased`](super::Leased), which saves most of the writes.
 #[derive(Debug)]
@@ -76,7 +75,10 @@ impl Rows {
     fn room(&self, operations: &[Operation]) -> Counts {
         let counts = self.counts();
         let buckets = operations.iter().flat_map(Operation::buckets);
-        let keys = buckets.flat_map(|bucket| bucket.marker.iter().chain([&bucket.key]));
+        let keys = buckets.flat_map(|bucket| {
+            let records = bucket.marker.iter().chain(&bucket.receipt);
+            records.chain([&bucket.key])
+        });
         let room = |name: &str| {
             self.max_buckets
                 .saturating_sub(*counts.get(name).unwrap_or(&0))
@@ -226,18 +228,16 @@ fn keys<'a>(operations: impl IntoIterator<Item = &'a Operation>) -> BTreeSet<Str
 }
 
 /// The moment from which a row no longer counts.
-fn used_until_us(lending: &LendingBucket) -> i64 {
-    i64::try_from(lending.full_at_us()).unwrap_or(i64::MAX)
+fn used_until_us(row: &Row) -> i64 {
+    i64::try_from(row.used_until_us()).unwrap_or(i64::MAX)
 }
 
 /// The moment from which a row may be deleted.
-fn prunable_at_us(lending: &LendingBucket) -> i64 {
-    let kept_until_us = lending.full_at_us().saturating_add(KEEP_FULL_US);
-    let prunable_at_us = kept_until_us.next_multiple_of(PRUNE_PERIOD_US);
+fn prunable_at_us(row: &Row) -> i64 {
+    let prunable_at_us = row.kept_until_us().next_multiple_of(PRUNE_PERIOD_US);
     i64::try_from(prunable_at_us).unwrap_or(i64::MAX)
 }
 
-fn read(state: &[u8]) -> Result<LendingBucket, StoreError> {
-    LendingBucket::from_bytes(state)
-        .ok_or_else(|| StoreError::Corrupt("the state of a bucket".to_owned()))
+fn read(state: &[u8]) -> Result<Row, StoreError> {
+    Row::from_bytes(state).ok_or_else(|| StoreError::Corrupt("the state of a bucket".to_owned()))
 }

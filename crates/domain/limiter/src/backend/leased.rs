@@ -230,7 +230,7 @@ impl Leased {
 
     async fn check_one(&self, check: &Check<'_>) -> Result<Decision, LimiterError> {
         let inner = &*self.0;
-        if !inner.terms.lease(check.limit()) {
+        if !inner.may_lease(check) {
             return inner.check_in_store(None, check).await;
         }
         if check.cost() == 0 {
@@ -258,6 +258,13 @@ impl Leased {
     }
 }
 
+impl Inner {
+    /// Whether a lease can pay for a check. Only the store can record a receipt.
+    fn may_lease(&self, check: &Check<'_>) -> bool {
+        self.terms.lease(check.limit()) && check.receipt().is_none()
+    }
+}
+
 fn only(decisions: Vec<Decision>) -> Result<Decision, LimiterError> {
     let wrong = || LimiterError::Unavailable("the store sent an invalid response".to_owned());
     decisions.into_iter().next().ok_or_else(wrong)
@@ -274,7 +281,7 @@ impl Backend for Leased {
     }
 
     fn check_now(&self, check: &Check<'_>) -> Option<Result<Decision, LimiterError>> {
-        if !self.0.terms.lease(check.limit()) {
+        if !self.0.may_lease(check) {
             let response = self.0.lender.check_now(check)?;
             observe::checks("store", 1);
             return Some(response);

@@ -93,7 +93,10 @@ impl NearCache {
         }
         let since = now.saturating_sub(denial.at);
         let decision = denial.decision;
-        let more = check.limit().shape().time_for(check.cost(), denial.cost);
+        let more = match check.limit().quota() {
+            Some(_) => Duration::ZERO,
+            None => check.limit().shape().time_for(check.cost(), denial.cost),
+        };
         Some(Decision {
             retry_after: decision
                 .retry_after

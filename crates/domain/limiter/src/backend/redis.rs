@@ -173,6 +173,8 @@ impl Redis {
             shape: limit.shape(),
             origin: limit.origin().clone(),
             marker: None,
+            quota: None,
+            receipt: None,
         };
         (tag, bucket)
     }

@@ -26,11 +26,13 @@ pub struct Terms {
 }
 
 impl Terms {
-    /// Whether the buckets of a limit are large enough for leases, and can have two leases for each server.
+    /// Whether the buckets of a limit are large enough for leases, and can have two leases for each server. A quota has none,
+    /// because a lease could outlast its period.
     #[must_use]
     pub fn lease(&self, limit: &Limit) -> bool {
         let servers = self.servers.get().get();
-        2 * usize::from(servers) <= MAX_LEASES
+        limit.quota().is_none()
+            && 2 * usize::from(servers) <= MAX_LEASES
             && limit.burst() >= LEAST_BURST.saturating_mul(servers.into())
     }
 

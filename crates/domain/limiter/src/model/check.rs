@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::Limit;
+use super::{Limit, Receipt};
 use crate::LimiterError;
 
 /// Longest key, in bytes.
@@ -18,6 +18,7 @@ pub struct Check<'a> {
     cost: u64,
     is_postpaid: bool,
     id: Option<&'a str>,
+    receipt: Option<Receipt>,
 }
 
 impl<'a> Check<'a> {
@@ -40,6 +41,7 @@ impl<'a> Check<'a> {
             cost,
             is_postpaid: false,
             id: None,
+            receipt: None,
         })
     }
 
@@ -72,6 +74,23 @@ impl<'a> Check<'a> {
     pub fn with_id(self, id: Option<&'a str>) -> Result<Self, LimiterError> {
         id.map(|id| Self::new(self.limit, id, 0)).transpose()?;
         Ok(Self { id, ..self })
+    }
+
+    /// Asks the database to record the tokens that this check takes, so that they can be given back. [`Decision::has_receipt`] says
+    /// whether it did. Postpaid costs and other backends get no receipt.
+    ///
+    /// The [refund](crate::Limiter::return_tokens) of a check with a receipt returns the recorded tokens instead of its cost.
+    ///
+    /// [`Decision::has_receipt`]: crate::Decision::has_receipt
+    #[must_use]
+    pub fn with_receipt(self, receipt: Option<Receipt>) -> Self {
+        Self { receipt, ..self }
+    }
+
+    /// Receipt of the check.
+    #[must_use]
+    pub fn receipt(&self) -> Option<Receipt> {
+        self.receipt
     }
 
     /// Id of the cost. A cost of 0 has none, because it changes nothing.

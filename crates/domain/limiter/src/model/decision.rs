@@ -16,12 +16,14 @@ pub struct Decision {
     pub debt: u64,
     /// Time until the next attempt can succeed; zero when this limit did not deny the call.
     pub retry_after: Duration,
-    /// Time until the bucket is full.
+    /// Time until the bucket is full. For a quota, it is the time until the period ends.
     pub reset_after: Duration,
     /// Largest number of tokens that the backend could currently admit beyond the limit. Zero is exact. It does not include tokens
     /// that a database lost in a failover to an asynchronous standby, or that servers admitted in an outage before it ended.
     /// It includes the debt from postpaid costs.
     pub bound: u64,
+    /// Whether the store has recorded the check's [receipt](Check::with_receipt).
+    pub has_receipt: bool,
 }
 
 impl Decision {
@@ -36,6 +38,7 @@ impl Decision {
             retry_after: level.until_held,
             reset_after: level.until_full,
             bound: bound.saturating_add(level.owed),
+            has_receipt: false,
         }
     }
 
@@ -50,6 +53,7 @@ impl Decision {
             retry_after: Duration::ZERO,
             reset_after: Duration::ZERO,
             bound: 0,
+            has_receipt: false,
         }
     }
 

@@ -4,7 +4,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use crate::bucket::Shape;
-use crate::{Initial, LimitHistory, Origin, Rate};
+use crate::{Initial, LimitHistory, Origin, Quota, Rate};
 
 /// Longest name of a limit, in bytes.
 pub const MAX_NAME: usize = 64;
@@ -41,7 +41,8 @@ impl FromStr for LimitName {
     }
 }
 
-/// A limit. For every key, and between any two moments, it admits at most `burst` tokens and those that `rate` adds.
+/// A limit. For every key, and between any two moments, it admits at most `burst` tokens and those that `rate` adds. With a
+/// [`Quota`], it instead admits `burst` tokens in each day or month.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limit {
     name: LimitName,
@@ -55,6 +56,7 @@ pub struct Limit {
     is_durable: bool,
     parts: NonZeroU16,
     origin: Origin,
+    quota: Option<Quota>,
 }
 
 /// Behavior of a limit while its buckets cannot be reached.
@@ -93,7 +95,18 @@ impl Limit {
             is_durable: false,
             origin: Origin::default(),
             parts: NonZeroU16::MIN,
+            quota: None,
         })
+    }
+
+    /// The same limit as a quota, which admits its burst once in each period. Use [`Quota::bucket_rate`] as its rate.
+    ///
+    /// Only the database keeps a quota, so it is always [durable](Limit::kept_durably). Other backends, and the shares of a
+    /// [`Fallback`], enforce the rate and the burst as a token bucket.
+    #[must_use]
+    pub fn with_quota(mut self, quota: Option<Quota>) -> Self {
+        self.quota = quota;
+        self
     }
 
     /// The same limit with another [`Fallback`].
@@ -163,6 +176,7 @@ impl Limit {
         let markers = Self {
             shape: Shape::MARKER,
             origin: Origin::default(),
+            quota: None,
             ..self.clone()
         };
         markers.with_initial(Initial::Full).with_own_buckets("ids")
@@ -243,6 +257,19 @@ impl Limit {
         self.rate
     }
 
+    /// Rate to report to clients. A quota's own rate can be rounded.
+    #[must_use]
+    pub fn nominal_rate(&self) -> Rate {
+        let quota = self.quota.as_ref();
+        quota.map_or(self.rate, |quota| quota.nominal_rate(self.burst()))
+    }
+
+    /// Its calendar, if it is a quota.
+    #[must_use]
+    pub fn quota(&self) -> Option<&Quota> {
+        self.quota.as_ref()
+    }
+
     /// Tokens of a full bucket.
     #[must_use]
     pub fn burst(&self) -> u64 {
@@ -282,13 +309,13 @@ impl Limit {
     /// Whether each server keeps the buckets for itself.
     #[must_use]
     pub fn is_local(&self) -> bool {
-        self.is_local && !self.is_durable
+        self.is_local && !self.is_durable()
     }
 
     /// Whether its buckets must be in the database.
     #[must_use]
     pub fn is_durable(&self) -> bool {
-        self.is_durable
+        self.is_durable || self.quota.is_some()
     }
 
     /// Number of parts of each bucket, 1 or more.
@@ -328,4 +355,7 @@ pub enum InvalidLimit {
     /// An empty bucket would take too long to fill.
     #[error("an empty bucket would take longer than ten years to fill")]
     Fill,
+    /// Unknown time zone of a quota.
+    #[error("a quota's time zone must be an IANA name, such as `Europe/Berlin` or `UTC`")]
+    TimeZone,
 }

@@ -1,17 +1,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{BucketRef, Operation, Response, namespace};
-use crate::Start;
+use super::{BucketRef, Operation, ReceiptRecord, Response, Row, Usage, namespace};
 use crate::backend::{Epoch, Settled};
 use crate::bucket::{Bucket, Level, Shape};
 use crate::lease::{LeaseRecord, LendingBucket, micros};
 use crate::model::MAX_COST;
+use crate::{Quota, RECEIPT_LIFETIME, Start};
 
 /// Buckets of a store that remembers every spent token, loaded for some operations. A missing bucket is a copy of its overflow
-/// bucket, or else full.
+/// bucket, or else full. The bucket of a quota is a [`Usage`], which follows the same rules.
 #[derive(Clone, Debug, Default)]
 pub struct DurableBuckets {
-    loaded: BTreeMap<String, LendingBucket>,
+    loaded: BTreeMap<String, Row>,
     changed: BTreeSet<String>,
     created: BTreeSet<String>,
     /// Keys that were missing when a change relied on that.
@@ -26,7 +26,7 @@ const EPOCH: &str = "durable";
 impl DurableBuckets {
     /// The [rows](BucketRef::rows) that the store has, by key.
     #[must_use]
-    pub fn new(loaded: BTreeMap<String, LendingBucket>) -> Self {
+    pub fn new(loaded: BTreeMap<String, Row>) -> Self {
         Self {
             loaded,
             ..Self::default()
@@ -40,7 +40,7 @@ impl DurableBuckets {
     }
 
     /// Buckets that must be stored.
-    pub fn changed(&self) -> impl Iterator<Item = (&String, &LendingBucket)> {
+    pub fn changed(&self) -> impl Iterator<Item = (&String, &Row)> {
         let changed = self.changed.iter();
         changed.filter_map(|key| self.loaded.get_key_value(key))
     }
@@ -56,11 +56,15 @@ impl DurableBuckets {
         self.assumed_missing.difference(&self.created)
     }
 
-    /// Whether there is room for the marker of an operation, or it needs none.
+    /// Whether there is room for the markers and receipts that an operation would create.
     #[must_use]
     pub fn may_perform(&self, operation: &Operation) -> bool {
-        let mut markers = operation.buckets().flat_map(|bucket| &bucket.marker);
-        markers.all(|key| self.loaded.contains_key(key) || self.has_room(key))
+        let records = operation.buckets().flat_map(|bucket| match operation {
+            Operation::Check(_) => &bucket.receipt,
+            _ => &bucket.marker,
+        });
+        let mut new = records.filter(|key| !self.loaded.contains_key(*key));
+        new.all(|key| self.has_room(key))
     }
 
     /// Performs an operation at a moment of the store's clock.
@@ -69,22 +73,18 @@ impl DurableBuckets {
             Operation::Check(checks) => self.check(now_us, checks),
             Operation::Charge(bucket, cost) => {
                 let cost = self.once(now_us, bucket, *cost);
-                let (key, mut lending) = self.open(now_us, bucket);
-                let level = lending.charge(bucket.shape, now_us, cost);
-                if cost > 0 {
-                    self.keep(bucket, key, lending);
-                }
+                let level = self.charge(now_us, bucket, cost);
                 (level.holds, vec![level])
             }
             Operation::Refund(bucket, tokens) => {
-                let tokens = self.once(now_us, bucket, *tokens);
-                // An overflow bucket gets no refund, because other keys could spend it.
-                if tokens >= MAX_COST || self.loaded.contains_key(&bucket.key) {
-                    let mut lending = self.state(now_us, bucket);
-                    lending.refund(bucket.shape, now_us, tokens);
-                    self.keep(bucket, bucket.key.clone(), lending);
+                let tokens = match &bucket.receipt {
+                    Some(receipt) => self.redeem(now_us, bucket, receipt),
+                    None => Some(self.once(now_us, bucket, *tokens)),
+                };
+                if let Some(tokens) = tokens {
+                    self.refund(now_us, bucket, tokens);
                 }
-                (true, Vec::new())
+                (tokens.is_some(), Vec::new())
             }
             Operation::Lend {
                 bucket,
@@ -100,10 +100,10 @@ impl DurableBuckets {
                     tokens: *tokens,
                     ends_us: now_us.saturating_add(micros(*lifetime)),
                 };
-                let (key, mut lending) = self.open(now_us, bucket);
+                let mut lending = self.state(now_us, bucket);
                 let level = lending.lend(bucket.shape, now_us, lease);
                 if level.holds {
-                    self.keep(bucket, key, lending);
+                    self.keep(bucket, self.paying_row(bucket), Row::Bucket(lending));
                 }
                 (level.holds, vec![level])
             }
@@ -121,8 +121,12 @@ impl DurableBuckets {
     }
 
     fn check(&mut self, now_us: u64, checks: &[(BucketRef, u64)]) -> (bool, Vec<Level>) {
-        let peek = |(bucket, cost): &(BucketRef, u64)| {
-            self.state(now_us, bucket).peek(bucket.shape, now_us, *cost)
+        let peek = |(bucket, cost): &(BucketRef, u64)| match &bucket.quota {
+            Some(quota) => {
+                self.usage(now_us, bucket, quota)
+                    .level(bucket.shape.burst(), now_us, *cost)
+            }
+            None => self.state(now_us, bucket).peek(bucket.shape, now_us, *cost),
         };
         let mut levels: Vec<_> = checks.iter().map(peek).collect();
         if !levels.iter().all(|level| level.holds) {
@@ -130,18 +134,138 @@ impl DurableBuckets {
         }
         for ((bucket, cost), level) in checks.iter().zip(&mut levels) {
             if *cost > 0 {
-                let (key, mut lending) = self.open(now_us, bucket);
-                *level = lending.debit(bucket.shape, now_us, *cost);
-                self.keep(bucket, key, lending);
+                *level = self.debit(now_us, bucket, *cost);
+                self.record_receipt(now_us, bucket, *cost);
             }
         }
         (true, levels)
     }
 
+    /// Takes an admitted cost.
+    fn debit(&mut self, now_us: u64, bucket: &BucketRef, cost: u64) -> Level {
+        let (level, row) = if let Some(quota) = &bucket.quota {
+            let mut usage = self.usage(now_us, bucket, quota);
+            usage.add(cost);
+            (
+                usage.level(bucket.shape.burst(), now_us, 0),
+                Row::Usage(usage),
+            )
+        } else {
+            let mut lending = self.state(now_us, bucket);
+            (
+                lending.debit(bucket.shape, now_us, cost),
+                Row::Bucket(lending),
+            )
+        };
+        self.keep(bucket, self.paying_row(bucket), row);
+        level
+    }
+
+    /// Takes a postpaid cost. The level holds if there was a whole token before.
+    fn charge(&mut self, now_us: u64, bucket: &BucketRef, cost: u64) -> Level {
+        let (level, row) = if let Some(quota) = &bucket.quota {
+            let allowance = bucket.shape.burst();
+            let mut usage = self.usage(now_us, bucket, quota);
+            let was_empty = usage.used >= allowance;
+            usage.add(cost);
+            (
+                usage.level(allowance, now_us, was_empty.into()),
+                Row::Usage(usage),
+            )
+        } else {
+            let mut lending = self.state(now_us, bucket);
+            (
+                lending.charge(bucket.shape, now_us, cost),
+                Row::Bucket(lending),
+            )
+        };
+        if cost > 0 {
+            self.keep(bucket, self.paying_row(bucket), row);
+        }
+        level
+    }
+
+    fn refund(&mut self, now_us: u64, bucket: &BucketRef, tokens: u64) {
+        let is_reset = tokens >= MAX_COST;
+        // An overflow bucket gets no refund, because other keys could spend it.
+        if !is_reset && !self.loaded.contains_key(&bucket.key) {
+            return;
+        }
+        let row = match &bucket.quota {
+            // This also frees a key from a period in the future, after the clock was ahead.
+            Some(quota) if is_reset => Row::Usage(Usage::at(now_us, quota, None)),
+            Some(_) if tokens == 0 => return,
+            Some(quota) => {
+                let mut usage = self.usage(now_us, bucket, quota);
+                usage.used = usage.used.saturating_sub(tokens);
+                Row::Usage(usage)
+            }
+            None => {
+                let mut lending = self.state(now_us, bucket);
+                lending.refund(bucket.shape, now_us, tokens);
+                Row::Bucket(lending)
+            }
+        };
+        self.keep(bucket, bucket.key.clone(), row);
+    }
+
+    fn record_receipt(&mut self, now_us: u64, bucket: &BucketRef, tokens: u64) {
+        if let Some(receipt) = &bucket.receipt {
+            let record = ReceiptRecord {
+                tokens,
+                issued_us: now_us,
+                period_end_us: self.period_end_us(now_us, bucket),
+            };
+            self.insert(receipt.clone(), Row::Receipt(record));
+        }
+    }
+
+    /// Uses up a receipt, and returns the tokens that its bucket gets back; `None` if it is unknown or too old.
+    fn redeem(&mut self, now_us: u64, bucket: &BucketRef, receipt: &str) -> Option<u64> {
+        let period_end_us = self.period_end_us(now_us, bucket);
+        let Some(Row::Receipt(record)) = self.loaded.get_mut(receipt) else {
+            return None;
+        };
+        // A clock that was set back must not make it last longer.
+        if now_us.abs_diff(record.issued_us) >= micros(RECEIPT_LIFETIME) {
+            return None;
+        }
+        let tokens = std::mem::take(&mut record.tokens);
+        self.changed.insert(receipt.to_owned());
+        Some(if record.period_end_us == period_end_us {
+            tokens
+        } else {
+            0
+        })
+    }
+
+    /// Returns the end of the period from which a quota's key pays; zero for a token bucket.
+    fn period_end_us(&self, now_us: u64, bucket: &BucketRef) -> u64 {
+        let quota = bucket.quota.as_ref();
+        quota.map_or(0, |quota| self.usage(now_us, bucket, quota).period_end_us)
+    }
+
+    /// Returns a copy of what a key has used of its quota.
+    fn usage(&self, now_us: u64, bucket: &BucketRef, quota: &Quota) -> Usage {
+        let row = self.loaded.get(&bucket.key);
+        let stored = match row.or_else(|| self.loaded.get(&bucket.overflow_key())) {
+            Some(Row::Usage(usage)) => Some(*usage),
+            _ => None,
+        };
+        Usage::at(now_us, quota, stored)
+    }
+
+    fn token_bucket(&mut self, key: &str) -> Option<&mut LendingBucket> {
+        match self.loaded.get_mut(key)? {
+            Row::Bucket(lending) => Some(lending),
+            Row::Usage(_) | Row::Receipt(_) => None,
+        }
+    }
+
     /// Settles leases of a key. Those in an overflow bucket expire without a credit.
     fn settle(&mut self, now_us: u64, bucket: &BucketRef, settled: &[Settled]) {
         for settled in settled.iter().filter(|settled| &*settled.epoch.0 == EPOCH) {
-            if let Some(known) = self.loaded.get_mut(&bucket.key) {
+            if let Some(known) = self.token_bucket(&bucket.key) {
                 known.step_back(now_us);
                 known.settle(now_us, settled.id, settled.unspent);
                 self.changed.insert(bucket.key.clone());
@@ -155,21 +279,20 @@ impl DurableBuckets {
             return cost;
         };
         if self
-            .loaded
-            .get_mut(key)
+            .token_bucket(key)
             .is_some_and(|marker| !marker.is_full(now_us))
         {
             return 0;
         }
         let marker = LendingBucket::new(Bucket::empty(now_us), Shape::MARKER);
-        self.insert(key.clone(), marker);
+        self.insert(key.clone(), Row::Bucket(marker));
         cost
     }
 
     /// Applies the changes of the clock and of the limit. They are stored also for a denied call: a bucket does not fill while its
     /// time is in the future, and the row of a lowered limit must live longer.
     fn follow(&mut self, now_us: u64, bucket: &BucketRef, key: &str) {
-        let Some(known) = self.loaded.get_mut(key) else {
+        let Some(known) = self.token_bucket(key) else {
             return;
         };
         let has_stepped_back = known.step_back(now_us);
@@ -182,7 +305,7 @@ impl DurableBuckets {
     /// Returns a copy of the present content for a key.
     fn state(&mut self, now_us: u64, bucket: &BucketRef) -> LendingBucket {
         self.follow(now_us, bucket, &bucket.key);
-        if let Some(known) = self.loaded.get(&bucket.key) {
+        if let Some(known) = self.token_bucket(&bucket.key) {
             return known.clone();
         }
         let shape = bucket.shape;
@@ -191,22 +314,22 @@ impl DurableBuckets {
         if !origin.is_override {
             self.follow(now_us, bucket, &overflow);
         }
-        let shared = self.loaded.get(&overflow);
+        let shared = self.token_bucket(&overflow);
         let shared =
             shared.and_then(|shared| shared.inherit(shape, origin, Start::default(), now_us));
         let mut unknown = shared
             .unwrap_or_else(|| LendingBucket::new(origin.durable_bucket(shape, now_us), shape));
         if origin.is_ahead(Start::default(), now_us) && unknown.step_back(now_us) {
-            self.keep(bucket, self.paying_row(bucket), unknown.clone());
+            self.keep(
+                bucket,
+                self.paying_row(bucket),
+                Row::Bucket(unknown.clone()),
+            );
         }
         unknown
     }
 
-    /// Returns the key of the row that pays for a bucket, and a copy of its content.
-    fn open(&mut self, now_us: u64, bucket: &BucketRef) -> (String, LendingBucket) {
-        (self.paying_row(bucket), self.state(now_us, bucket))
-    }
-
+    /// Returns the key of the row that pays for a bucket.
     fn paying_row(&self, bucket: &BucketRef) -> String {
         let is_own = self.loaded.contains_key(&bucket.key)
             || bucket.origin.is_override
@@ -222,16 +345,16 @@ impl DurableBuckets {
         self.room.get(namespace(key)) != Some(&0)
     }
 
-    fn keep(&mut self, bucket: &BucketRef, key: String, lending: LendingBucket) {
+    fn keep(&mut self, bucket: &BucketRef, key: String, row: Row) {
         if !self.loaded.contains_key(&bucket.key) {
             let missing = bucket.rows().filter(|key| !self.loaded.contains_key(key));
             self.assumed_missing.extend(missing);
         }
-        self.insert(key, lending);
+        self.insert(key, row);
     }
 
-    fn insert(&mut self, key: String, lending: LendingBucket) {
-        if self.loaded.insert(key.clone(), lending).is_none() {
+    fn insert(&mut self, key: String, row: Row) {
+        if self.loaded.insert(key.clone(), row).is_none() {
             if let Some(room) = self.room.get_mut(namespace(&key)) {
                 *room = room.saturating_sub(1);
             }

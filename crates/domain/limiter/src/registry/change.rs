@@ -73,13 +73,14 @@ impl LimitChange {
         if placement.is_some() && self.others_placed().await? >= max_placed {
             return Err(RegistryError::TooManyPlaced { max: max_placed });
         }
+        let old = self.find().await?;
+        // What a key has used would mean nothing in another calendar.
+        let old_quota = old.as_ref().and_then(|old| old.limit.quota());
+        if old_quota.is_some() && old_quota != limit.quota() {
+            return Err(RegistryError::QuotaChanged);
+        }
         // Any application could run up debts while the limit was for checks. Without its history, the limit gets new buckets.
-        if placement.is_some()
-            && self
-                .find()
-                .await?
-                .is_some_and(|old| old.placement.is_none())
-        {
+        if placement.is_some() && old.is_some_and(|old| old.placement.is_none()) {
             let delete = self.query("limit_delete", DELETE_HISTORY);
             delete.run_in(&mut self.tx, |_| Ok(())).await?;
         }
@@ -96,7 +97,9 @@ impl LimitChange {
             .bind(row.initial)
             .bind(row.durable)
             .bind(placement)
-            .bind(self.version);
+            .bind(self.version)
+            .bind(row.quota_period)
+            .bind(row.quota_time_zone);
         let stored = only(put.run_in(&mut self.tx, stored).await?)?;
         let kind = if is_new { Kind::Created } else { Kind::Updated };
         self.commit(kind).await?;

@@ -5,7 +5,7 @@ use stanchion_store::StoreError;
 use stanchion_store::query::Row;
 
 use super::Stored;
-use crate::{Fallback, Initial, Limit, Rate};
+use crate::{Fallback, Initial, Limit, Period, Quota, Rate};
 
 /// Columns of a limit in both databases.
 #[derive(Debug)]
@@ -20,6 +20,8 @@ pub(super) struct LimitRow {
     pub(super) parts: i32,
     pub(super) initial: String,
     pub(super) durable: bool,
+    pub(super) quota_period: Option<String>,
+    pub(super) quota_time_zone: Option<String>,
 }
 
 /// Converts a row of the table of limits.
@@ -35,6 +37,8 @@ pub(super) fn stored(row: &Row<'_>) -> Result<Stored, StoreError> {
         parts: row.get("parts")?,
         initial: row.get("initial")?,
         durable: row.get("durable")?,
+        quota_period: row.get("quota_period")?,
+        quota_time_zone: row.get("quota_time_zone")?,
     };
     Ok(Stored {
         limit: columns.limit()?,
@@ -70,6 +74,10 @@ impl LimitRow {
             Initial::Full => "full",
             Initial::Empty => "empty",
         };
+        let quota_period = limit.quota().map(|quota| match quota.period() {
+            Period::Day => "day",
+            Period::Month => "month",
+        });
         Ok(Self {
             name: limit.name().to_string(),
             tokens: i64::try_from(limit.rate().tokens()).map_err(too_large)?,
@@ -81,6 +89,8 @@ impl LimitRow {
             parts: i32::from(limit.parts()),
             initial: initial.to_owned(),
             durable: limit.is_durable(),
+            quota_period: quota_period.map(str::to_owned),
+            quota_time_zone: limit.quota().map(|quota| quota.time_zone().to_owned()),
         })
     }
 
@@ -104,7 +114,14 @@ impl LimitRow {
             },
             _ => return None,
         };
+        let quota = match (self.quota_period.as_deref(), &self.quota_time_zone) {
+            (None, None) => None,
+            (Some("day"), Some(zone)) => Some(Quota::new(Period::Day, zone).ok()?),
+            (Some("month"), Some(zone)) => Some(Quota::new(Period::Month, zone).ok()?),
+            _ => return None,
+        };
         let limit = limit
+            .with_quota(quota)
             .with_fallback(fallback)
             .in_shadow(self.shadow)
             .kept_durably(self.durable);

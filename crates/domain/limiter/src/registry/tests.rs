@@ -10,7 +10,8 @@ use super::{FIND, MIGRATIONS};
 
 const FILL_SQLITE: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 1000)
-INSERT INTO stanchion_limiter_limits SELECT 'limit-' || n, 1, 1000000, 1, 'deny', NULL, 0, 1, n, 0, 'auto', NULL, 0 FROM numbers;
+INSERT INTO stanchion_limiter_limits SELECT 'limit-' || n, 1, 1000000, 1, 'deny', NULL, 0, 1, n, 0, 'auto', NULL, 0, NULL, NULL
+FROM numbers;
 INSERT INTO stanchion_limiter_histories SELECT name, '0 0' FROM stanchion_limiter_limits;
 INSERT INTO stanchion_limiter_overrides SELECT name, 'key', 1, 1, 1, 0 FROM stanchion_limiter_limits;
 ANALYZE;

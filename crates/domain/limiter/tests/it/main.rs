@@ -13,6 +13,7 @@ mod memory;
 mod model;
 mod origin;
 mod properties;
+mod quotas;
 mod redis;
 mod registry;
 mod tower;

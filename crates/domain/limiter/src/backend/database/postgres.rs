@@ -95,11 +95,11 @@ fn save(buckets: &DurableBuckets) -> Flight {
         let mut states = Vec::new();
         let mut full_at = Vec::new();
         let mut used_until = Vec::new();
-        for (key, lending) in &rows {
+        for (key, row) in &rows {
             ids.push(key.as_bytes());
-            states.push(lending.to_bytes());
-            full_at.push(Timestamp::from_micros(prunable_at_us(lending)).to_datetime());
-            used_until.push(Timestamp::from_micros(used_until_us(lending)).to_datetime());
+            states.push(row.to_bytes());
+            full_at.push(Timestamp::from_micros(prunable_at_us(row)).to_datetime());
+            used_until.push(Timestamp::from_micros(used_until_us(row)).to_datetime());
         }
         let write = query(sql)
             .bind(ids)

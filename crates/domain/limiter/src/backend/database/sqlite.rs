@@ -39,10 +39,10 @@ pub(super) async fn perform(
         let mut buckets = DurableBuckets::new(loaded).with_room(room);
         let replies = perform_all(&mut buckets, now_us, &operations);
         let mut save = connection.prepare_cached(SAVE)?;
-        for (key, lending) in buckets.changed() {
-            let prunable_us = prunable_at_us(lending);
-            let used_us = used_until_us(lending);
-            save.execute((key.as_bytes(), lending.to_bytes(), prunable_us, used_us))?;
+        for (key, row) in buckets.changed() {
+            let prunable_us = prunable_at_us(row);
+            let used_us = used_until_us(row);
+            save.execute((key.as_bytes(), row.to_bytes(), prunable_us, used_us))?;
         }
         Ok((replies, buckets.created().clone()))
     };

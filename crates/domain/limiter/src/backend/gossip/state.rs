@@ -261,6 +261,7 @@ impl State {
             burst: check.limit().burst(),
             remaining: level.tokens,
             debt: level.owed,
+            has_receipt: false,
             retry_after: level.until_held,
             reset_after: level.until_full,
             bound: self

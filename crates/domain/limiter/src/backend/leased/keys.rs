@@ -84,6 +84,7 @@ impl LeasedKey {
             retry_after,
             reset_after: limit.shape().time_for(limit.burst(), remaining),
             bound: self.bound.load(Ordering::Relaxed),
+            has_receipt: false,
         }
     }
 }

@@ -55,7 +55,7 @@ impl Leased {
         let inner = &*self.0;
         let now_us = inner.now_us();
         let part = |check: &Check<'a>| {
-            let is_leased = inner.terms.lease(check.limit()) && check.cost() > 0;
+            let is_leased = inner.may_lease(check) && check.cost() > 0;
             let key = is_leased.then(|| inner.keys.get(check, &inner.terms, now_us));
             Part {
                 check: *check,

@@ -68,6 +68,8 @@ pub(super) async fn take_tokens(
                 ..Origin::default()
             },
             marker: None,
+            quota: None,
+            receipt: None,
         };
         queue.probe(Operation::Check(vec![(bucket, 1)]))
     });

@@ -1,0 +1,5 @@
+-- A quota allows `burst` tokens in each calendar period of a time zone. Both columns are NULL for a token bucket.
+-- Release 0.2 does not know them, so no constraint may tie them to the columns that it updates.
+ALTER TABLE stanchion_limiter.limits
+    ADD COLUMN quota_period text CHECK (quota_period IN ('day', 'month')),
+    ADD COLUMN quota_time_zone text CHECK ((quota_time_zone IS NULL) = (quota_period IS NULL));

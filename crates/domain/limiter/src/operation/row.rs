@@ -1,0 +1,100 @@
+use super::Usage;
+use crate::lease::LendingBucket;
+
+/// Content of a row in a store that remembers every spent token.
+#[derive(Clone, Debug)]
+pub enum Row {
+    /// A token bucket, or the marker of a cost with an id.
+    Bucket(LendingBucket),
+    /// What a key has used of a quota.
+    Usage(Usage),
+    /// The record of a receipt.
+    Receipt(ReceiptRecord),
+}
+
+/// Tokens that a [`Receipt`](crate::Receipt) can give back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReceiptRecord {
+    /// Zero after they were given back.
+    pub(super) tokens: u64,
+    pub(super) issued_us: u64,
+    /// End of the quota's period that paid; zero for a token bucket.
+    pub(super) period_end_us: u64,
+}
+
+#[cfg(feature = "store")]
+mod stored {
+    use std::time::Duration;
+
+    use super::{LendingBucket, ReceiptRecord, Row, Usage};
+    use crate::RECEIPT_LIFETIME;
+    use crate::lease::micros;
+
+    const USAGE: u64 = 1;
+    const RECEIPT: u64 = 2;
+    /// Shortest time for which the row of a full bucket is kept. An open transaction with an earlier time may still need it.
+    const KEEP_FULL: Duration = Duration::from_mins(1);
+    /// Time for which a quota's usage is kept after its period, in case the clock is set back into that period.
+    const KEEP_USAGE: Duration = Duration::from_hours(7 * 24);
+
+    /// The form in which a store keeps it. Like a bucket, the other kinds have five little-endian numbers of 8 bytes. The first one is
+    /// zero, which no bucket has, and the second one is the kind.
+    impl Row {
+        /// Content for a store.
+        #[must_use]
+        pub fn to_bytes(&self) -> Vec<u8> {
+            let numbers = match self {
+                Self::Bucket(bucket) => return bucket.to_bytes(),
+                Self::Usage(usage) => [0, USAGE, usage.used, 0, usage.period_end_us],
+                Self::Receipt(record) => [
+                    0,
+                    RECEIPT,
+                    record.tokens,
+                    record.issued_us,
+                    record.period_end_us,
+                ],
+            };
+            numbers.into_iter().flat_map(u64::to_le_bytes).collect()
+        }
+
+        /// Reads the output of [`Row::to_bytes`]; `None` when the content is invalid.
+        #[must_use]
+        pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
+            let numbers: [[u8; 8]; 5] = *bytes.as_chunks().0.first_chunk()?;
+            match numbers.map(u64::from_le_bytes) {
+                [0, USAGE, used, _, period_end_us] => Some(Self::Usage(Usage {
+                    used,
+                    period_end_us,
+                })),
+                [0, RECEIPT, tokens, issued_us, period_end_us] => {
+                    Some(Self::Receipt(ReceiptRecord {
+                        tokens,
+                        issued_us,
+                        period_end_us,
+                    }))
+                }
+                _ => LendingBucket::from_bytes(bytes).map(Self::Bucket),
+            }
+        }
+
+        /// The moment from which the row no longer counts against the bound of its limit.
+        #[must_use]
+        pub fn used_until_us(&self) -> u64 {
+            match self {
+                Self::Bucket(bucket) => bucket.full_at_us(),
+                Self::Usage(usage) => usage.period_end_us,
+                Self::Receipt(record) => record.issued_us.saturating_add(micros(RECEIPT_LIFETIME)),
+            }
+        }
+
+        /// The moment from which the row may be deleted.
+        #[must_use]
+        pub fn kept_until_us(&self) -> u64 {
+            let margin = match self {
+                Self::Usage(_) => KEEP_USAGE,
+                Self::Bucket(_) | Self::Receipt(_) => KEEP_FULL,
+            };
+            self.used_until_us().saturating_add(micros(margin))
+        }
+    }
+}

@@ -1,0 +1,9 @@
+use stanchion_kernel::Clock;
+
+/// Returns a time zone in which it is between noon and 1 p.m., so that a test of a daily quota does not run into midnight.
+#[must_use]
+pub fn time_zone_at_noon() -> String {
+    let utc_hour = Clock::system().now().as_micros() / 3_600_000_000 % 24;
+    // The sign in these names is reversed: `Etc/GMT+5` is five hours behind UTC.
+    format!("Etc/GMT{:+}", utc_hour - 12)
+}
