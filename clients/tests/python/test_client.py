@@ -239,6 +239,17 @@ def test_a_limit_check_is_retried_only_with_the_idempotency_key_of_its_caller(co
     assert [request.get("key") for request in proxy.seen()] == [None, "cost-1", "cost-1"]
 
 
+def test_a_receipt_returns_its_tokens_once_although_the_request_is_retried(connect, direct, faults):
+    check = {"limit": unique(), "key": "ann"}
+    direct.put_limit(check["limit"], {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 5, "durable": True})
+    direct.check_limit(check)
+    receipt = direct.check_limit({**check, "receipt": True})["receipt"]
+    proxy = faults("", "lose")
+    connect(proxy.url).return_tokens(check["limit"], {"key": "ann", "receipt": receipt})
+    assert len(proxy.seen()) == 2
+    assert direct.check_limit({**check, "cost": 0})["remaining"] == 4
+
+
 def test_a_count_that_ends_early_has_an_unknown_outcome(connect, faults):
     # The response begins only after the first 256 KiB, by which the server recognizes a retry.
     error = failure(api.UnknownOutcomeError, connect(faults("", "break").url).count_stock, "nonsense\n".ljust(300_000))

@@ -207,6 +207,17 @@ test("a limit check is retried only with the idempotency key of its caller", asy
   assert.deepEqual(keys, [undefined, "cost-1", "cost-1"]);
 });
 
+test("a receipt returns its tokens once although the request is retried", async () => {
+  const check = { limit: unique(), key: "ann" };
+  await direct.putLimit(check.limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 5, durable: true });
+  await direct.checkLimit(check);
+  const { receipt } = await direct.checkLimit({ ...check, receipt: true });
+  const { client, seen } = await faulty("", "lose");
+  await client.returnTokens(check.limit, { key: "ann", receipt: receipt! });
+  assert.equal((await seen()).length, 2);
+  assert.equal((await direct.checkLimit({ ...check, cost: 0 })).remaining, 4);
+});
+
 test("a count that ends early has an unknown outcome", async () => {
   // The response begins only after the first 256 KiB, by which the server recognizes a retry.
   const body = "nonsense\n".padEnd(300_000);

@@ -627,11 +627,11 @@ class Operations(Transport):
             self._send(Route("DELETE", f"/v1/keys/{segment(id)}", "never", "json", query={"descendants": descendants}), options),
         )
 
-    def list_limits(self, **options: Unpack[RequestOptions]) -> types.LimitList:
+    def list_limits(self, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.LimitList:
         """List all rate limits (`GET /v1/limits`).
 
         Limits from the configuration file are included. An API key that is restricted to certain limits sees only those."""
-        return cast("types.LimitList", self._send(Route("GET", "/v1/limits", "safe", "json"), options))
+        return cast("types.LimitList", self._send(Route("GET", "/v1/limits", "safe", "json", query={"details": details}), options))
 
     def check_limits(
         self, body: types.CheckInput, *, enforce: str | None = None, idempotency_key: str | None = None, **options: Unpack[RequestOptions]
@@ -654,9 +654,11 @@ class Operations(Transport):
             ),
         )
 
-    def get_limit(self, name: str, **options: Unpack[RequestOptions]) -> types.Limit:
+    def get_limit(self, name: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.Limit:
         """Get a rate limit (`GET /v1/limits/{name}`)."""
-        return cast("types.Limit", self._send(Route("GET", f"/v1/limits/{segment(name)}", "safe", "json"), options))
+        return cast(
+            "types.Limit", self._send(Route("GET", f"/v1/limits/{segment(name)}", "safe", "json", query={"details": details}), options)
+        )
 
     def put_limit(
         self, name: str, body: types.LimitInput, *, if_match: str | None = None, **options: Unpack[RequestOptions]
@@ -668,6 +670,9 @@ class Operations(Transport):
 
         Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and
         `initial` return to their defaults.
+
+        With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` keeps what
+        was used.
 
         With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or
         those that an operator needs during an incident. An API key that is restricted to certain limits cannot change `per`,
@@ -727,7 +732,9 @@ class Operations(Transport):
         """Override a rate limit for one bucket key (`PUT /v1/limits/{name}/override`).
 
         The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately
-        and to all others within two seconds. Limits from the configuration file can have overrides too."""
+        and to all others within two seconds. Limits from the configuration file can have overrides too.
+
+        For a quota, send only `burst`. What the bucket key has used in this period still counts."""
         return cast(
             "None",
             self._send(Route("PUT", f"/v1/limits/{segment(name)}/override", "never", "json", body=body, query={"key": key}), options),
@@ -744,6 +751,13 @@ class Operations(Transport):
     def list_overrides(self, name: str, **options: Unpack[RequestOptions]) -> types.OverrideList:
         """List a rate limit's overrides (`GET /v1/limits/{name}/overrides`)."""
         return cast("types.OverrideList", self._send(Route("GET", f"/v1/limits/{segment(name)}/overrides", "safe", "json"), options))
+
+    def return_tokens(self, name: str, body: types.ReceiptInput, **options: Unpack[RequestOptions]) -> None:
+        """Return the tokens of a check (`POST /v1/limits/{name}/return`).
+
+        Gives back the tokens that a check with `"receipt": true` has taken, within a minute of that check. Repeating the request
+        changes nothing. If a quota has reset since the check, the request succeeds, but the new period gets no tokens."""
+        return cast("None", self._send(Route("POST", f"/v1/limits/{segment(name)}/return", "safe", "json", body=body), options))
 
     def list_locations(self, **options: Unpack[RequestOptions]) -> types.LocationList:
         """List locations (`GET /v1/locations`).
@@ -2596,11 +2610,11 @@ class AsyncOperations(AsyncTransport):
             await self._send(Route("DELETE", f"/v1/keys/{segment(id)}", "never", "json", query={"descendants": descendants}), options),
         )
 
-    async def list_limits(self, **options: Unpack[RequestOptions]) -> types.LimitList:
+    async def list_limits(self, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.LimitList:
         """List all rate limits (`GET /v1/limits`).
 
         Limits from the configuration file are included. An API key that is restricted to certain limits sees only those."""
-        return cast("types.LimitList", await self._send(Route("GET", "/v1/limits", "safe", "json"), options))
+        return cast("types.LimitList", await self._send(Route("GET", "/v1/limits", "safe", "json", query={"details": details}), options))
 
     async def check_limits(
         self, body: types.CheckInput, *, enforce: str | None = None, idempotency_key: str | None = None, **options: Unpack[RequestOptions]
@@ -2623,9 +2637,12 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
-    async def get_limit(self, name: str, **options: Unpack[RequestOptions]) -> types.Limit:
+    async def get_limit(self, name: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.Limit:
         """Get a rate limit (`GET /v1/limits/{name}`)."""
-        return cast("types.Limit", await self._send(Route("GET", f"/v1/limits/{segment(name)}", "safe", "json"), options))
+        return cast(
+            "types.Limit",
+            await self._send(Route("GET", f"/v1/limits/{segment(name)}", "safe", "json", query={"details": details}), options),
+        )
 
     async def put_limit(
         self, name: str, body: types.LimitInput, *, if_match: str | None = None, **options: Unpack[RequestOptions]
@@ -2637,6 +2654,9 @@ class AsyncOperations(AsyncTransport):
 
         Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and
         `initial` return to their defaults.
+
+        With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` keeps what
+        was used.
 
         With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or
         those that an operator needs during an incident. An API key that is restricted to certain limits cannot change `per`,
@@ -2698,7 +2718,9 @@ class AsyncOperations(AsyncTransport):
         """Override a rate limit for one bucket key (`PUT /v1/limits/{name}/override`).
 
         The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately
-        and to all others within two seconds. Limits from the configuration file can have overrides too."""
+        and to all others within two seconds. Limits from the configuration file can have overrides too.
+
+        For a quota, send only `burst`. What the bucket key has used in this period still counts."""
         return cast(
             "None",
             await self._send(Route("PUT", f"/v1/limits/{segment(name)}/override", "never", "json", body=body, query={"key": key}), options),
@@ -2715,6 +2737,13 @@ class AsyncOperations(AsyncTransport):
     async def list_overrides(self, name: str, **options: Unpack[RequestOptions]) -> types.OverrideList:
         """List a rate limit's overrides (`GET /v1/limits/{name}/overrides`)."""
         return cast("types.OverrideList", await self._send(Route("GET", f"/v1/limits/{segment(name)}/overrides", "safe", "json"), options))
+
+    async def return_tokens(self, name: str, body: types.ReceiptInput, **options: Unpack[RequestOptions]) -> None:
+        """Return the tokens of a check (`POST /v1/limits/{name}/return`).
+
+        Gives back the tokens that a check with `"receipt": true` has taken, within a minute of that check. Repeating the request
+        changes nothing. If a quota has reset since the check, the request succeeds, but the new period gets no tokens."""
+        return cast("None", await self._send(Route("POST", f"/v1/limits/{segment(name)}/return", "safe", "json", body=body), options))
 
     async def list_locations(self, **options: Unpack[RequestOptions]) -> types.LocationList:
         """List locations (`GET /v1/locations`).

@@ -581,8 +581,8 @@ export class Operations extends Transport {
    *
    * Limits from the configuration file are included. An API key that is restricted to certain limits sees only those.
    */
-  listLimits(options?: RequestOptions): Promise<schema.LimitList> {
-    return this.send({ method: "GET", path: `/v1/limits`, retry: "safe", returns: "json" }, options);
+  listLimits(options?: RequestOptions & Query<"list_limits">): Promise<schema.LimitList> {
+    return this.send({ method: "GET", path: `/v1/limits`, retry: "safe", returns: "json", options: ["details"] }, options);
   }
 
   /**
@@ -603,8 +603,8 @@ export class Operations extends Transport {
   /**
    * Get a rate limit (`GET /v1/limits/{name}`).
    */
-  getLimit(name: string, options?: RequestOptions): Promise<schema.Limit> {
-    return this.send({ method: "GET", path: `/v1/limits/${segment(name)}`, retry: "safe", returns: "json" }, options);
+  getLimit(name: string, options?: RequestOptions & Query<"get_limit">): Promise<schema.Limit> {
+    return this.send({ method: "GET", path: `/v1/limits/${segment(name)}`, retry: "safe", returns: "json", options: ["details"] }, options);
   }
 
   /**
@@ -615,6 +615,9 @@ export class Operations extends Transport {
    *
    * Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and
    * `initial` return to their defaults.
+   *
+   * With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` keeps what was
+   * used.
    *
    * With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those
    * that an operator needs during an incident. An API key that is restricted to certain limits cannot change `per`, `callers` or
@@ -686,6 +689,8 @@ export class Operations extends Transport {
    *
    * The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately and
    * to all others within two seconds. Limits from the configuration file can have overrides too.
+   *
+   * For a quota, send only `burst`. What the bucket key has used in this period still counts.
    */
   putOverride(name: string, body: schema.OverrideInput, options: RequestOptions & Query<"put_override">): Promise<void> {
     return this.send(
@@ -711,6 +716,16 @@ export class Operations extends Transport {
    */
   listOverrides(name: string, options?: RequestOptions): Promise<schema.OverrideList> {
     return this.send({ method: "GET", path: `/v1/limits/${segment(name)}/overrides`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Return the tokens of a check (`POST /v1/limits/{name}/return`).
+   *
+   * Gives back the tokens that a check with `"receipt": true` has taken, within a minute of that check. Repeating the request changes
+   * nothing. If a quota has reset since the check, the request succeeds, but the new period gets no tokens.
+   */
+  returnTokens(name: string, body: schema.ReceiptInput, options?: RequestOptions): Promise<void> {
+    return this.send({ method: "POST", path: `/v1/limits/${segment(name)}/return`, retry: "safe", returns: "json", body }, options);
   }
 
   /**

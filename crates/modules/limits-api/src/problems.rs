@@ -29,6 +29,11 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ProblemKind::VALIDATION,
     ];
+    /// Problems of returning tokens with a receipt.
+    ReturnProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION, ProblemKind::INVALID_RECEIPT,
+    ];
     /// Problems of setting an override.
     OverrideProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, LimitProblem::TOO_MANY_LIMITS, ProblemKind::PAYLOAD_TOO_LARGE,
@@ -57,6 +62,7 @@ pub(crate) fn to_problem(error: RegistryError) -> Problem {
         | RegistryError::TooManyOverrides => {
             Problem::new(LimitProblem::TOO_MANY_LIMITS).detail(error.to_string())
         }
+        RegistryError::QuotaChanged => Problem::invalid("/quota", error),
         RegistryError::Store(error) => Problem::from_store(&error),
         other => {
             tracing::error!(error = %other, "unexpected rate limiter error");

@@ -8,6 +8,8 @@ mod list;
 mod overrides;
 mod own_limit;
 mod put;
+mod quota;
+mod receipt;
 mod representation;
 
 use std::sync::Arc;
@@ -24,6 +26,9 @@ pub(crate) fn all() -> Vec<Route<Arc<LimitsApi>>> {
     vec![
         // Checks are as important as sales, because they protect other services.
         Route::new(routes!(check::check_limits), Key(LimitsCheck), Sales).volatile(),
+        Route::new(routes!(receipt::return_tokens), Key(LimitsCheck), Sales)
+            .volatile()
+            .repeatable(),
         Route::new(routes!(put::put_limit), Key(LimitsAdmin), Control)
             .accepts_response(put::response_shape()),
         Route::new(routes!(list::list_limits), Key(LimitsAdmin), Bulk).compressed(),

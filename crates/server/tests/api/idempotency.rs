@@ -7,7 +7,7 @@ use stanchion_web::auth::Scope;
 use crate::world::{Fetch as _, Pending as _, World, problem, product};
 
 /// Writes that even a late repeat cannot harm.
-const REPEATABLE: [&str; 7] = [
+const REPEATABLE: [&str; 8] = [
     "cancel_action",
     "cancel_job",
     "complete_job",
@@ -15,6 +15,7 @@ const REPEATABLE: [&str; 7] = [
     "discard_job",
     "extend_job_lease",
     "preview_action",
+    "return_tokens",
 ];
 
 /// Returns a body with which an operation that declares the header gets as far as reading it.

@@ -25,6 +25,7 @@ macro_rules! on_both_databases {
 mod access;
 mod bad_input;
 mod caching;
+mod calendar_quotas;
 mod categories;
 mod changes;
 mod concurrency;
@@ -59,6 +60,7 @@ mod products;
 mod queues;
 mod quotas;
 mod raw;
+mod receipts;
 mod revocation;
 mod search;
 mod sent_back;

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use stanchion_testkit::{Database, Exchange, PgBouncer, Postgres, PostgresOptions, PostgresProxy};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, World, id_of, open, product};
+use crate::world::{Fetch as _, Options, World, daily_quota, id_of, open, product};
 
 /// Requests before the measurement. PostgreSQL plans the first six executions on each connection, and a route uses up to four.
 const WARM_UP: usize = 30;
@@ -100,6 +100,8 @@ impl Shop {
                 Scope::StockWrite,
                 Scope::JobsEnqueue,
                 Scope::JobsWork,
+                Scope::LimitsAdmin,
+                Scope::LimitsCheck,
             ])
             .await;
         database.psql("CREATE EXTENSION pg_stat_statements").await;
@@ -137,7 +139,8 @@ impl Shop {
                 .overwrite(method.clone(), &path)
                 .bearer_auth(&self.key);
             let is_worker = path.ends_with("/claim") || path.ends_with("/complete");
-            if (method == Method::POST && !is_worker) || path.starts_with("/v1/reservations") {
+            let takes_key = !is_worker && !path.starts_with("/v1/limits");
+            if (method == Method::POST && takes_key) || path.starts_with("/v1/reservations") {
                 request = request.header("idempotency-key", n);
             }
             if !body.is_null() {
@@ -290,6 +293,26 @@ async fn check_main_routes(mut shop: Shop) {
         post(&format!("/v1/jobs/{}/complete", id_of(job)), report)
     };
     shop.expect("complete a job", 1, complete).await;
+
+    let put = shop.world.request(Method::PUT, "/v1/limits/plan");
+    put.bearer_auth(&shop.key)
+        .json(&daily_quota(5))
+        .fetch()
+        .await;
+    let check = |n| {
+        post(
+            "/v1/limits/check",
+            json!({"limit": "plan", "key": id(n), "receipt": true}),
+        )
+    };
+    let decisions = shop.expect("check a quota with a receipt", 2, check).await;
+    let give_back = |n: usize| {
+        post(
+            "/v1/limits/plan/return",
+            json!({"key": id(n), "receipt": decisions[n]["receipt"]}),
+        )
+    };
+    shop.expect("return its tokens", 2, give_back).await;
 
     eprintln!("{}", shop.report);
     assert!(shop.failures.is_empty(), "{:#?}", shop.failures);

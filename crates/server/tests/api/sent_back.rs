@@ -29,7 +29,8 @@ const STRICT: [&str; 7] = [
 ];
 
 /// Fields that responses have gained since 0.2.0, which that release accepts or which a client gets only on request.
-const HARMLESS_TO_0_2: [(&str, &str); 2] = [
+const HARMLESS_TO_0_2: [(&str, &str); 3] = [
+    ("/v1/limits/{name}", "/quota"),
     ("/v1/products/{product}", "/variants/*/lowest_prior_price"),
     ("/v1/variants/{id}", "/lowest_prior_price"),
 ];

@@ -305,7 +305,7 @@ async fn a_restricted_key_reaches_only_its_own_limits() {
         .iter()
         .filter(|route| route.path.starts_with("/v1/limits/{name}"))
         .collect();
-    assert_eq!(named.len(), 9);
+    assert_eq!(named.len(), 10);
     for name in ["theirs", "missing"] {
         for route in &named {
             let path = route.path.replace("{name}", name) + "?key=ada";

@@ -388,6 +388,12 @@ pub(crate) trait Pending: Future<Output = Response> + Sized {
 
 impl<F: Future<Output = Response>> Pending for F {}
 
+/// Returns a quota of `tokens` a day, in a time zone where it is about noon, so that no test runs into midnight.
+pub(crate) fn daily_quota(tokens: u64) -> Value {
+    let zone = stanchion_testkit::time_zone_at_noon();
+    json!({"burst": tokens, "quota": {"period": "day", "time_zone": zone}})
+}
+
 /// Returns an object with further or replaced fields.
 pub(crate) fn merged(mut body: Value, more: &Value) -> Value {
     for (name, value) in more.as_object().unwrap() {

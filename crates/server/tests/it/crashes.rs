@@ -2,6 +2,7 @@
 //! reservations, each amended exactly once, and no reservation without a request.
 
 mod faults;
+mod quotas;
 mod shop;
 mod storm;
 

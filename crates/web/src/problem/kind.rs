@@ -58,6 +58,8 @@ problem_kinds! {
     IDEMPOTENCY_KEY_REUSED = "idempotency-key-reused", UNPROCESSABLE_ENTITY, "Idempotency key reused";
     /// The request costs more tokens than a full bucket has.
     COST_ABOVE_BURST = "cost-above-burst", UNPROCESSABLE_ENTITY, "Cost exceeds the burst";
+    /// The receipt of a rate limit check is unknown or has expired.
+    INVALID_RECEIPT = "invalid-receipt", UNPROCESSABLE_ENTITY, "Unknown or expired receipt";
     /// The change requires an `If-Match` header.
     PRECONDITION_REQUIRED = "precondition-required", PRECONDITION_REQUIRED, "If-Match header required";
     /// A rate limit refused the request; `violated-policies` lists it.

@@ -24,18 +24,22 @@ impl From<LimiterError> for Problem {
                     .with("burst", burst)
             }
             LimiterError::InvalidKey => Self::invalid("/key", &error),
+            LimiterError::InvalidReceipt => {
+                Self::new(ProblemKind::INVALID_RECEIPT).detail(error.to_string())
+            }
             LimiterError::DuplicateBucket | LimiterError::TooManyChecks => {
                 Self::invalid("/checks", &error)
             }
             LimiterError::IdsUnsupported => {
                 Self::new(ProblemKind::BAD_REQUEST).detail(error.to_string())
             }
-            LimiterError::TooManyBuckets => Self::new(ProblemKind::UNAVAILABLE)
-                .detail("the limit has no room for another bucket key or `Idempotency-Key`: retry later, or raise `limiter.buckets`"),
+            LimiterError::TooManyBuckets => Self::new(ProblemKind::UNAVAILABLE).detail(
+                "the limit has no room for another bucket key, receipt or `Idempotency-Key`: \
+                    retry later, or raise `limiter.buckets`",
+            ),
             error => {
                 tracing::warn!(%error, "cannot check rate limits");
-                Self::new(ProblemKind::UNAVAILABLE)
-                    .detail("the rate limit backend is unavailable")
+                Self::new(ProblemKind::UNAVAILABLE).detail("the rate limit backend is unavailable")
             }
         }
     }

@@ -22,7 +22,7 @@ const UNITS: [(Unit, u64); 7] = [
 
 /// Status of a descriptor with a limit.
 pub(super) fn limited(limit: &Limit, decision: &Decision, code: Code) -> DescriptorStatus {
-    let (requests_per_unit, unit) = per_unit(limit.rate());
+    let (requests_per_unit, unit) = per_unit(limit.nominal_rate());
     DescriptorStatus {
         code: code.into(),
         current_limit: Some(RateLimit {
@@ -69,7 +69,21 @@ fn proto_duration(duration: Duration) -> prost_types::Duration {
 
 #[cfg(test)]
 mod tests {
+    use stanchion_limiter::{Check, Period, Quota};
+
     use super::*;
+
+    #[test]
+    fn a_quota_is_reported_with_its_exact_number() {
+        let quota = Quota::new(Period::Month, "UTC").unwrap();
+        let limit = Limit::new("plan", quota.bucket_rate(10_007), 10_007)
+            .unwrap()
+            .with_quota(Some(quota));
+        let decision = Decision::not_asked(&Check::new(&limit, "key", 1).unwrap());
+        let reported = limited(&limit, &decision, Code::Ok).current_limit.unwrap();
+        assert_eq!(reported.requests_per_unit, 10_007);
+        assert_eq!(reported.unit, i32::from(Unit::Month));
+    }
 
     #[test]
     fn a_rate_is_converted_without_rounding_if_possible() {

@@ -143,7 +143,7 @@ pub(crate) struct BucketView {
     debt: u64,
     /// Seconds until the bucket has a token.
     retry_after_seconds: f64,
-    /// Seconds until the bucket is full.
+    /// Seconds until the bucket is full, or until a quota resets.
     reset_after_seconds: f64,
 }
 

@@ -7,7 +7,7 @@ use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_limiter::backend::MAX_CHECKS;
-use stanchion_limiter::{Decision, Limit, LimitName, MAX_KEY, OwnedCheck};
+use stanchion_limiter::{Decision, Limit, LimitName, MAX_KEY, OwnedCheck, Receipt};
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::{Query, QueryParameters, Strict};
@@ -39,6 +39,10 @@ pub(crate) struct CheckInput {
     /// allowed if the bucket had a token before.
     #[serde(default)]
     postpaid: bool,
+    /// Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
+    /// quota, and cannot be combined with `postpaid`.
+    #[serde(default)]
+    receipt: bool,
     /// Several checks. All take their tokens or none does.
     #[serde(default)]
     #[schema(min_items = 1, max_items = 16)]
@@ -63,6 +67,10 @@ pub(crate) struct Check {
     /// allowed if the bucket had a token before.
     #[serde(default)]
     postpaid: bool,
+    /// Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
+    /// quota, and cannot be combined with `postpaid`.
+    #[serde(default)]
+    receipt: bool,
 }
 
 /// Decision of a limit.
@@ -78,11 +86,16 @@ pub(crate) struct DecisionView {
     /// Seconds until the next attempt can succeed; 0 if this limit did not deny the call.
     #[schema(minimum = 0)]
     retry_after_seconds: f64,
-    /// Seconds until the bucket is full.
+    /// Seconds until the bucket is full, or until a quota resets.
     #[schema(minimum = 0)]
     reset_after_seconds: f64,
     /// Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
     bound: u64,
+    /// Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if the check took no tokens from the
+    /// database: after a denial, with a cost of 0, or during a fallback.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    receipt: Option<String>,
 }
 
 /// Decision of one limit, or the decisions of several limits.
@@ -155,6 +168,7 @@ pub(crate) async fn check_limits(
     for (n, check) in postpaid.enumerate() {
         check.id = cost_id(&caller, &format!("check {n}"), &headers, &input.bytes)?;
     }
+    let receipts: Vec<_> = owned_checks.iter().map(|check| check.receipt).collect();
     let verdict = api.registry.limiter().check_owned(owned_checks).await?;
     let allowed = verdict.is_allowed();
     if enforce && !allowed {
@@ -162,8 +176,9 @@ pub(crate) async fn check_limits(
         LimitHeaders::new(&verdict).add(&mut refused);
         return Ok(refused);
     }
-    let decisions = verdict.decisions().iter();
-    let mut decisions = decisions.map(|(limit, decision)| view(limit, decision));
+    let decisions = verdict.decisions().iter().zip(receipts);
+    let mut decisions =
+        decisions.map(|((limit, decision), receipt)| view(limit, decision, receipt));
     let body = match decisions.next() {
         Some(one) if is_single => CheckResponse::One(one),
         first => CheckResponse::Several {
@@ -205,6 +220,7 @@ fn owned_checks(
             key: Some(key),
             cost,
             postpaid,
+            receipt,
             checks: None,
         } => {
             let check = Check {
@@ -212,6 +228,7 @@ fn owned_checks(
                 key,
                 cost,
                 postpaid,
+                receipt,
             };
             Ok((vec![owned_check(api, caller, check, "")?], true))
         }
@@ -220,6 +237,7 @@ fn owned_checks(
             key: None,
             cost: None,
             postpaid: false,
+            receipt: false,
             checks: Some(checks),
         } => {
             if !(1..=MAX_CHECKS).contains(&checks.len()) {
@@ -256,8 +274,34 @@ fn owned_check(
     let name: LimitName = check.limit.parse().map_err(|_| not_found())?;
     caller.require_limit(name.as_str())?;
     let limit = api.registry.limiter().limit(&name).ok_or_else(not_found)?;
+    require_checkable(api, caller, &name)?;
+    if check.receipt && check.postpaid {
+        return Err(Problem::invalid(
+            format!("{at}/receipt"),
+            "cannot be combined with `postpaid`",
+        ));
+    }
+    if check.receipt && !limit.is_durable() {
+        return Err(Problem::invalid(
+            format!("{at}/receipt"),
+            "requires a limit that is `durable`, or a quota",
+        ));
+    }
+    Ok(OwnedCheck {
+        is_postpaid: check.postpaid,
+        receipt: check.receipt.then(|| Receipt::new(&api.host.entropy)),
+        ..OwnedCheck::new(&limit, check.key).costing(check.cost.unwrap_or(1))
+    })
+}
+
+/// Refuses a limit that protects routes, unless the caller has `limits:admin`. Call it after getting the limit from the limiter.
+pub(super) fn require_checkable(
+    api: &LimitsApi,
+    caller: &Caller,
+    name: &LimitName,
+) -> Result<(), Problem> {
     // One postpaid check could empty the bucket of `POST /v1/reservations` for a day.
-    if api.protects_routes(&name) && !caller.scopes.allows(Scope::LimitsAdmin) {
+    if api.protects_routes(name) && !caller.scopes.allows(Scope::LimitsAdmin) {
         let detail = format!(
             "the limit `{name}` protects this API's routes, so checking it also requires the scope `limits:admin`; \
              give your application a limit with `per = \"check\"`"
@@ -266,13 +310,11 @@ fn owned_check(
             .detail(detail)
             .with("limit", name.to_string()));
     }
-    Ok(OwnedCheck {
-        is_postpaid: check.postpaid,
-        ..OwnedCheck::new(&limit, check.key).costing(check.cost.unwrap_or(1))
-    })
+    Ok(())
 }
 
-fn view(limit: &Limit, decision: &Decision) -> DecisionView {
+fn view(limit: &Limit, decision: &Decision, receipt: Option<Receipt>) -> DecisionView {
+    let receipt = receipt.filter(|_| decision.allowed && decision.has_receipt);
     DecisionView {
         allowed: decision.allowed,
         limit: limit.name().to_string(),
@@ -280,6 +322,7 @@ fn view(limit: &Limit, decision: &Decision) -> DecisionView {
         retry_after_seconds: seconds(decision.retry_after),
         reset_after_seconds: seconds(decision.reset_after),
         bound: decision.bound,
+        receipt: receipt.map(|receipt| receipt.to_string()),
     }
 }
 

@@ -3,15 +3,17 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use stanchion_web::extract::Query;
 use stanchion_web::problem::{Problem, ProblemKind};
 
 use super::own_limit::OwnLimit;
+use super::quota::DetailsQuery;
 use super::representation::LimitView;
 use crate::LimitsApi;
 
 /// Get a rate limit
 #[utoipa::path(get, path = "/v1/limits/{name}", tag = "limits",
-    params(("name" = String, Path, description = "Name of the limit", pattern = "^[a-z0-9._-]{1,64}$")),
+    params(("name" = String, Path, description = "Name of the limit", pattern = "^[a-z0-9._-]{1,64}$"), DetailsQuery),
     responses(
         (status = 200, description = "The limit", body = LimitView, headers(
             ("ETag" = String, description = "Current version of the limit; missing for limits from the configuration file"),
@@ -22,13 +24,14 @@ use crate::LimitsApi;
 pub(crate) async fn get_limit(
     State(api): State<Arc<LimitsApi>>,
     OwnLimit(name): OwnLimit,
+    Query(query): Query<DetailsQuery>,
 ) -> Result<Response, Problem> {
     let mut fixed = api.registry.fixed().iter();
     let view = match fixed.find(|limit| *limit.name() == name) {
         Some(limit) => LimitView::fixed(&api, limit),
         None => {
             let stored = api.registry.get(&name).await?;
-            LimitView::stored(&api, &stored.ok_or(ProblemKind::NOT_FOUND)?)
+            LimitView::stored(&api, &stored.ok_or(ProblemKind::NOT_FOUND)?, query.details)
         }
     };
     Ok(view.respond(&api, StatusCode::OK))

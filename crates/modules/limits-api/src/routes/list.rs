@@ -5,9 +5,11 @@ use axum::extract::State;
 use serde::Serialize;
 use stanchion_limiter::Limit;
 use stanchion_web::auth::Caller;
+use stanchion_web::extract::Query;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
+use super::quota::DetailsQuery;
 use super::representation::LimitView;
 use crate::LimitsApi;
 
@@ -23,11 +25,12 @@ pub(crate) struct LimitList {
 /// List all rate limits
 ///
 /// Limits from the configuration file are included. An API key that is restricted to certain limits sees only those.
-#[utoipa::path(get, path = "/v1/limits", tag = "limits",
+#[utoipa::path(get, path = "/v1/limits", tag = "limits", params(DetailsQuery),
     responses((status = 200, description = "The limits", body = LimitList)))]
 pub(crate) async fn list_limits(
     State(api): State<Arc<LimitsApi>>,
     caller: Caller,
+    Query(query): Query<DetailsQuery>,
 ) -> Result<Json<LimitList>, Problem> {
     let is_own = |limit: &Limit| caller.limits.allows(limit.name().as_str());
     let fixed = api.registry.fixed().iter().filter(|limit| is_own(limit));
@@ -36,7 +39,7 @@ pub(crate) async fn list_limits(
     let stored = stored
         .iter()
         .filter(|stored| is_own(&stored.limit) && !api.registry.is_fixed(stored.limit.name()));
-    let stored = stored.map(|stored| LimitView::stored(&api, stored));
+    let stored = stored.map(|stored| LimitView::stored(&api, stored, query.details));
     let routes = api.stored_limits.routes().into_iter();
     Ok(Json(LimitList {
         items: fixed.chain(stored).collect(),

@@ -9,12 +9,13 @@ use serde::{Deserialize, Serialize};
 use stanchion_limiter::registry::Override;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Strict;
+use stanchion_web::json::not_null;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
 use super::bucket::LimitKey;
 use super::own_limit::OwnLimit;
-use super::put::sized;
+use super::put::{sized, sized_quota};
 use super::representation::RateView;
 use crate::LimitsApi;
 use crate::problems::{KeyProblems, OverrideProblems, to_problem};
@@ -23,8 +24,11 @@ use crate::problems::{KeyProblems, OverrideProblems, to_problem};
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct OverrideInput {
-    rate: RateView,
-    /// Size of the bucket in tokens.
+    /// Required, except for a quota, whose rate follows from its `burst`.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false)]
+    rate: Option<RateView>,
+    /// Size of the bucket in tokens. For a quota, it is the number of tokens in each period.
     #[schema(minimum = 1, maximum = 9_007_199_254_740_991_i64, example = 1000)]
     burst: u64,
 }
@@ -74,6 +78,8 @@ pub(crate) async fn list_overrides(
 ///
 /// The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately and to all
 /// others within two seconds. Limits from the configuration file can have overrides too.
+///
+/// For a quota, send only `burst`. What the bucket key has used in this period still counts.
 #[utoipa::path(put, path = "/v1/limits/{name}/override", tag = "limits", request_body = OverrideInput, params(LimitKey),
     responses((status = 204, description = "Stored"), OverrideProblems))]
 pub(crate) async fn put_override(
@@ -82,7 +88,14 @@ pub(crate) async fn put_override(
     LimitKey { name, key }: LimitKey,
     input: Strict<OverrideInput>,
 ) -> Result<StatusCode, Problem> {
-    let limit = sized(&name, input.value.rate, input.value.burst)?;
+    let OverrideInput { rate, burst } = input.value;
+    // The limiter may not know yet of a quota that another server has just created.
+    let stored = api.registry.get(&name).await?;
+    let stored = stored.filter(|_| !api.registry.is_fixed(&name));
+    let limit = match stored.and_then(|stored| stored.limit.quota().cloned()) {
+        Some(quota) => sized_quota(&name, quota, rate, burst, None)?,
+        None => sized(&name, rate, burst)?,
+    };
     let set = api.registry.set_override(&name, &key, Some(&limit));
     set.await.map_err(to_problem)?;
     tracing::info!(limit = %name, by = caller.key(), "override set");

@@ -1,6 +1,5 @@
 use std::num::NonZeroU16;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
@@ -8,7 +7,7 @@ use axum::response::Response;
 use serde::Deserialize;
 use serde_json::Value;
 use stanchion_kernel::json;
-use stanchion_limiter::{Fallback, Initial, InvalidLimit, Limit, LimitName, MAX_FILL, Rate};
+use stanchion_limiter::{Fallback, Initial, InvalidLimit, Limit, LimitName, MAX_FILL, Quota, Rate};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Strict;
 use stanchion_web::json::not_null;
@@ -17,6 +16,7 @@ use stanchion_web::{Callers, ResponseShape};
 use utoipa::ToSchema;
 
 use super::own_limit::OwnLimit;
+use super::quota::QuotaView;
 use super::representation::{FallbackView, InitialView, LimitView, RateView, precondition};
 use crate::problems::{LimitProblems, to_problem};
 use crate::{LimitsApi, Per, Placement};
@@ -34,10 +34,16 @@ const DEPEND_ON_PER: &[&str] = &["callers", "routes", "fallback", "servers", "in
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LimitInput {
-    rate: RateView,
-    /// Size of a bucket in tokens.
+    /// Required, except for a quota, whose rate follows from its `burst`.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false)]
+    rate: Option<RateView>,
+    /// Size of a bucket in tokens. For a quota, it is the number of tokens in each period.
     #[schema(minimum = 1, maximum = 9_007_199_254_740_991_i64, example = 200)]
     burst: u64,
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false)]
+    quota: Option<QuotaView>,
     /// How requests are assigned to buckets. With the default, `check`, your applications check the limit themselves. With any other value,
     /// the limit applies to this API's routes.
     #[serde(default)]
@@ -60,9 +66,11 @@ pub(crate) struct LimitInput {
     /// Whether the limit only counts the requests that it would deny, and allows all.
     #[serde(default)]
     shadow: bool,
-    /// Whether the buckets are in the database, whichever store `limiter.backend` selects.
-    #[serde(default)]
-    durable: bool,
+    /// Whether the buckets are in the database, whichever store `limiter.backend` selects. The default is false, except for a quota,
+    /// which is always durable.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false)]
+    durable: Option<bool>,
     /// Number of parts of each bucket in a Redis Cluster; default 1.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 64)]
@@ -85,6 +93,8 @@ pub(super) fn response_shape() -> ResponseShape {
 ///
 /// Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and `initial`
 /// return to their defaults.
+///
+/// With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` keeps what was used.
 ///
 /// With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those that an
 /// operator needs during an incident. An API key that is restricted to certain limits cannot change `per`, `callers` or `routes`.
@@ -113,13 +123,15 @@ pub(crate) async fn put_limit(
     let precondition = precondition(&api, name.as_str(), &headers)?;
     let mut body = json::without(input.value, READ_ONLY);
     let mut input: LimitInput = json::from_value(&body)?;
+    let shows_quota = input.quota.is_some();
     let mut edit = api.registry.edit(&name).await.map_err(to_problem)?;
     let current = edit.current().await?;
     if let Some(current) = &current {
-        keep_omitted(&mut body, &LimitView::stored(&api, current));
+        keep_omitted(&mut body, &LimitView::stored(&api, current, true));
         input = json::from_value(&body)?;
     }
     let placement = placement(&api, &input)?;
+    let current_rate = current.as_ref().map(|current| current.limit.rate());
     // Otherwise a team could put its own limit in front of another team's checkout.
     if caller.limits.is_restricted()
         && placement.to_stored() != current.and_then(|current| current.placement)
@@ -127,7 +139,7 @@ pub(crate) async fn put_limit(
         let detail = "an API key that is restricted to certain limits cannot change which requests to this API they cover";
         return Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail));
     }
-    let limit = check(&name, &input)?;
+    let limit = check(&name, &input, current_rate)?;
     let (stored, is_new) = edit
         .put(&limit, placement.to_stored(), &precondition)
         .await
@@ -138,12 +150,18 @@ pub(crate) async fn put_limit(
     } else {
         StatusCode::OK
     };
-    Ok(LimitView::stored(&api, &stored).respond(&api, status))
+    Ok(LimitView::stored(&api, &stored, shows_quota).respond(&api, status))
 }
 
 /// Completes a request with the current values, except for those that its changes make meaningless.
 fn keep_omitted(body: &mut Value, current: &LimitView) {
     let mut kept = json::without(serde_json::json!(current), READ_ONLY);
+    // A token bucket needs its rate each time, and a quota's rate follows from the new burst.
+    kept = json::without(kept, &["rate"]);
+    // A token bucket that becomes a quota also becomes durable.
+    if body.get("quota").is_some() {
+        kept = json::without(kept, &["durable"]);
+    }
     let was_for_checks = kept["per"] == "check";
     let is_for_checks = body.get("per").map_or(was_for_checks, |per| per == "check");
     if is_for_checks != was_for_checks {
@@ -159,27 +177,54 @@ fn keep_omitted(body: &mut Value, current: &LimitView) {
     }
 }
 
-/// Validates the fields `rate` and `burst` of a request.
-pub(super) fn sized(name: &LimitName, rate: RateView, burst: u64) -> Result<Limit, Problem> {
-    let RateView {
-        tokens,
-        period_seconds,
-    } = rate;
-    if tokens > MAX_TOKENS {
+/// Validates the fields `rate` and `burst` of a request for a quota. `current_rate` may be sent back even if the burst changes.
+pub(super) fn sized_quota(
+    name: &LimitName,
+    quota: Quota,
+    rate: Option<RateView>,
+    burst: u64,
+    current_rate: Option<Rate>,
+) -> Result<Limit, Problem> {
+    let bucket_rate = quota.bucket_rate(burst);
+    let limit = Limit::new(name.as_str(), bucket_rate, burst).map_err(|error| match error {
+        InvalidLimit::Zero => not_valid(error, burst),
+        _ => Problem::invalid("/burst", "is too large for a quota"),
+    })?;
+    // Otherwise a client that raises only the rate would get 200 for a change that has no effect.
+    let fitting = [
+        Some(bucket_rate),
+        Some(quota.nominal_rate(burst)),
+        current_rate,
+    ];
+    if rate.is_some_and(|rate| !fitting.contains(&Some(rate.into()))) {
+        let why = "follows from `burst`, because the limit is a quota; omit it, and set `burst` to the tokens of each period";
+        return Err(Problem::invalid("/rate", why));
+    }
+    Ok(limit.with_quota(Some(quota)))
+}
+
+/// Validates the fields `rate` and `burst` of a request for a token bucket.
+pub(super) fn sized(
+    name: &LimitName,
+    rate: Option<RateView>,
+    burst: u64,
+) -> Result<Limit, Problem> {
+    let rate =
+        rate.ok_or_else(|| Problem::invalid("/rate", "is required, unless the limit is a quota"))?;
+    if rate.tokens > MAX_TOKENS {
         return Err(Problem::invalid(
             "/rate/tokens",
             format!("must be at most {MAX_TOKENS}"),
         ));
     }
-    if period_seconds > MAX_FILL.as_secs() {
+    if rate.period_seconds > MAX_FILL.as_secs() {
         let max_seconds = MAX_FILL.as_secs();
         return Err(Problem::invalid(
             "/rate/period_seconds",
             format!("must be at most {max_seconds}"),
         ));
     }
-    let rate = Rate::new(tokens, Duration::from_secs(period_seconds));
-    Limit::new(name.as_str(), rate, burst).map_err(|error| not_valid(error, burst))
+    Limit::new(name.as_str(), rate.into(), burst).map_err(|error| not_valid(error, burst))
 }
 
 /// Returns the requests that the limit covers, or all errors of these fields.
@@ -231,8 +276,23 @@ fn placement(api: &LimitsApi, input: &LimitInput) -> Result<Placement, Problem> 
     }
 }
 
-fn check(name: &LimitName, input: &LimitInput) -> Result<Limit, Problem> {
-    let limit = sized(name, input.rate, input.burst)?
+fn check(
+    name: &LimitName,
+    input: &LimitInput,
+    current_rate: Option<Rate>,
+) -> Result<Limit, Problem> {
+    let limit = match &input.quota {
+        None => sized(name, input.rate, input.burst)?,
+        Some(_) if input.durable == Some(false) => {
+            return Err(Problem::invalid("/durable", "must be true for a quota"));
+        }
+        Some(_) if input.initial == Some(InitialView::Empty) => {
+            let why = "must not be `empty`, because each period of a quota starts full";
+            return Err(Problem::invalid("/initial", why));
+        }
+        Some(quota) => sized_quota(name, quota.parse()?, input.rate, input.burst, current_rate)?,
+    };
+    let limit = limit
         .in_parts(input.parts.unwrap_or(1))
         .map_err(|error| not_valid(error, input.burst))?;
     let (default_fallback, default_initial) = match input.per {
@@ -248,7 +308,7 @@ fn check(name: &LimitName, input: &LimitInput) -> Result<Limit, Problem> {
     Ok(limit
         .with_fallback(fallback)
         .in_shadow(input.shadow)
-        .kept_durably(input.durable))
+        .kept_durably(input.durable.unwrap_or(false)))
 }
 
 fn fallback(word: FallbackView, servers: Option<u16>) -> Result<Fallback, Problem> {

@@ -1,6 +1,7 @@
 //! JSON representation and versions of limits.
 
 use std::num::NonZeroU16;
+use std::time::Duration;
 
 use axum::http::header::IF_MATCH;
 use axum::http::{HeaderMap, StatusCode};
@@ -14,6 +15,7 @@ use stanchion_web::conditional::{Tags, version, versioned};
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
+use super::quota::QuotaView;
 use crate::{LimitEntry, LimitsApi, Per, Placement};
 
 /// Rate at which tokens are added to a bucket, evenly over the period.
@@ -27,6 +29,12 @@ pub(crate) struct RateView {
     /// Length of the period in seconds.
     #[schema(minimum = 1, maximum = 316_224_000, example = 60)]
     pub(crate) period_seconds: u64,
+}
+
+impl From<RateView> for Rate {
+    fn from(rate: RateView) -> Self {
+        Self::new(rate.tokens, Duration::from_secs(rate.period_seconds))
+    }
 }
 
 impl From<Rate> for RateView {
@@ -82,8 +90,11 @@ pub(crate) struct LimitView {
     /// Name of the limit.
     name: String,
     rate: RateView,
-    /// Size of a bucket in tokens.
+    /// Size of a bucket in tokens. For a quota, it is the number of tokens in each period.
     burst: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    quota: Option<QuotaView>,
     per: Per,
     callers: Callers,
     /// Routes that the limit applies to. Unless `per` is `check`, an empty list means all routes.
@@ -131,6 +142,7 @@ impl LimitView {
             name: limit.name().to_string(),
             rate: limit.rate().into(),
             burst: limit.burst(),
+            quota: None,
             per: placement.per,
             callers: placement.callers,
             routes: placement.routes,
@@ -151,11 +163,16 @@ impl LimitView {
         }
     }
 
-    /// Converts a stored limit.
-    pub(super) fn stored(api: &LimitsApi, stored: &Stored) -> Self {
+    /// Converts a stored limit. Its quota is shown only on request, because release 0.2 rejects that field when a client sends it back.
+    pub(super) fn stored(api: &LimitsApi, stored: &Stored, with_quota: bool) -> Self {
         let json = stored.placement.as_deref();
         let placement = json.map(|json| Placement::from_stored(stored.limit.name(), json));
         Self {
+            quota: stored
+                .limit
+                .quota()
+                .filter(|_| with_quota)
+                .map(QuotaView::from),
             source: Source::Api,
             version: Some(stored.version),
             updated_at: Some(stored.updated_at),
