@@ -111,6 +111,7 @@ const FILES: &[(&str, &str)] = embed![
     "screens/limits/bucket.js",
     "screens/limits/editor.js",
     "screens/limits/keys.js",
+    "screens/limits/quota.js",
     "screens/limits/routes.js",
     "screens/overview.js",
     "screens/overview/attention.js",

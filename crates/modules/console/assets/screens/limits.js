@@ -16,6 +16,7 @@ import {
 import { bucket } from "./limits/bucket.js";
 import { create, edit, remove } from "./limits/editor.js";
 import { keys } from "./limits/keys.js";
+import { quotaOf } from "./limits/quota.js";
 import { coverage, PER } from "./limits/routes.js";
 
 /** @typedef {Schemas["Limit"]} Limit */
@@ -28,6 +29,7 @@ export async function render(view) {
   if (name) {
     const limit = await api.get("/v1/limits/{name}", {
       path: { name },
+      query: { details: true },
       signal: view.signal,
     });
     return page(
@@ -44,6 +46,7 @@ export async function render(view) {
   const { routes } = await api.get("/v1/limits", { signal: view.signal });
   const actions = [
     button("New limit for an application", () => create(view, "check")),
+    button("New quota", () => create(view, "quota")),
     routes.length > 0 &&
       button("Protect a route", () => create(view, "client"), {
         kind: "primary",
@@ -68,7 +71,10 @@ function list(view, only) {
   );
   return region(view, {
     load: (signal) =>
-      Promise.all([api.get("/v1/limits", { signal }), loadDecisions(signal)]),
+      Promise.all([
+        api.get("/v1/limits", { query: { details: true }, signal }),
+        loadDecisions(signal),
+      ]),
     render: ([{ items, routes }, decisions]) => [
       routes.length === 0 &&
         notice(
@@ -124,8 +130,8 @@ function columns(view, decisions) {
     { title: "Applies to", kind: "wide", cell: coverage },
     {
       title: "Rate",
-      cell: ({ rate, per, local }) => [
-        rateOf(rate),
+      cell: ({ rate, burst, quota, per, local }) => [
+        quota ? quotaOf(quota, burst) : rateOf(rate),
         h("p", { class: "muted" }, PER[per], local && ", on each server"),
       ],
     },

@@ -11,7 +11,7 @@ const HISTORY_SECONDS = 20;
 const FRAME_MS = 100;
 
 /** @param {View} view @param {Schemas["Limit"]} limit */
-export function bucket(view, { name, rate, burst, per }) {
+export function bucket(view, { name, rate, burst, per, quota }) {
   /** @type {(Schemas["LimitDecision"] & { at: number, cost: number })[]} The last decisions for the key, with their times in seconds. */
   let decisions = [];
   const now = () => performance.now() / 1000;
@@ -34,6 +34,8 @@ export function bucket(view, { name, rate, burst, per }) {
   function tokensAt(at) {
     const last = decisions.findLast((decision) => decision.at <= at);
     if (!last) return null;
+    if (quota)
+      return at < last.at + last.reset_after_seconds ? last.remaining : burst;
     const missing =
       (Math.max(0, last.at + last.reset_after_seconds - at) * rate.tokens) /
       rate.period_seconds;
@@ -97,7 +99,10 @@ export function bucket(view, { name, rate, burst, per }) {
     field("Requests", integerInput("count", { required: true, value: 8 })),
     field(
       "Cost per request",
-      integerInput("cost", { required: true, value: Math.ceil(burst / 5) }),
+      integerInput("cost", {
+        required: true,
+        value: quota ? 1 : Math.ceil(burst / 5),
+      }),
     ),
   ];
   const controls = form(

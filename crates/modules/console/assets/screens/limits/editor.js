@@ -6,9 +6,14 @@ import { checkbox, field, formDialog, input, select } from "../../lib/forms.js";
 import { go } from "../../lib/router.js";
 import { toast } from "../../lib/ui.js";
 import { rateFields, rateIn } from "./keys.js";
+import { quotaFields, quotaOf } from "./quota.js";
 import { PER, routeFields, routesOf } from "./routes.js";
 
 /** @typedef {Schemas["Limit"]} Limit */
+/** @typedef {Schemas["LimitPer"] | "quota"} Kind */
+
+/** @type {Partial<Record<Kind, string>>} The kinds that applications check. */
+const TITLES = { check: "New limit for an application", quota: "New quota" };
 
 const FALLBACKS = {
   deny: "Deny (fail closed)",
@@ -17,15 +22,16 @@ const FALLBACKS = {
 };
 
 /** @param {string} name */
-const read = (name) => api.get("/v1/limits/{name}", { path: { name } });
+const read = (name) =>
+  api.get("/v1/limits/{name}", { path: { name }, query: { details: true } });
 
-/** @param {View} view @param {Schemas["LimitPer"]} per */
-export const create = (view, per) => open(view, per);
+/** @param {View} view @param {Kind} kind */
+export const create = (view, kind) => open(view, kind);
 
 /** @param {View} view @param {string} name */
 export async function edit(view, name) {
   const stored = await read(name);
-  await open(view, stored.per, stored);
+  await open(view, stored.quota ? "quota" : stored.per, stored);
 }
 
 /** Creates the fields of a limit that applications check. @param {Limit | undefined} limit */
@@ -46,8 +52,24 @@ function checkFields(limit) {
   };
 }
 
-/** @param {View} view @param {Schemas["LimitPer"]} per @param {Limit} [stored] */
-async function open(view, per, stored) {
+/** Creates the fields of a token bucket. @param {Kind} kind @param {Limit | undefined} stored @param {HTMLInputElement} name */
+async function bucketFields(kind, stored, name) {
+  const { fields, read } =
+    kind === "check" ? checkFields(stored) : await routeFields(stored, name);
+  return {
+    fields,
+    /** @param {Values} values */
+    read: (values) => ({
+      ...rateIn(values),
+      ...read(values),
+      durable: "durable" in values,
+    }),
+  };
+}
+
+/** @param {View} view @param {Kind} kind @param {Limit} [stored] */
+async function open(view, kind, stored) {
+  const isChecked = kind in TITLES;
   const name = input("name", {
     required: true,
     maxlength: 64,
@@ -55,17 +77,14 @@ async function open(view, per, stored) {
     title: "Lowercase letters, digits, dots, hyphens and underscores",
     value: stored?.name,
   });
-  const kind =
-    per === "check" ? checkFields(stored) : await routeFields(stored, name);
+  const settings =
+    kind === "quota"
+      ? quotaFields(stored)
+      : await bucketFields(kind, stored, name);
   /** @param {Values} values */
   async function submit(values) {
     const path = { name: stored?.name ?? values.name };
-    const body = {
-      ...rateIn(values),
-      ...kind.read(values),
-      shadow: "shadow" in values,
-      durable: "durable" in values,
-    };
+    const body = { ...settings.read(values), shadow: "shadow" in values };
     if (!stored) await requireUnused(path.name);
     await api
       .put("/v1/limits/{name}", {
@@ -87,23 +106,22 @@ async function open(view, per, stored) {
     field(
       "Name",
       name,
-      per === "check"
+      isChecked
         ? "Your applications check it by this name."
         : "Rejected clients see this name.",
     );
   const title = stored
     ? `Edit ${stored.name}`
-    : per === "check"
-      ? "New limit for an application"
-      : "Protect a route";
-  const isNewCheck = !stored && per === "check";
+    : (TITLES[kind] ?? "Protect a route");
+  const isNewCheck = !stored && isChecked;
   const isSaved = await formDialog(
-    { title, action: "Save", wide: per !== "check", submit },
-    per === "check" ? [nameField, kind.fields] : [kind.fields, nameField],
-    checkbox("Keep the counts in the database (for daily quotas)", {
-      name: "durable",
-      checked: stored?.durable,
-    }),
+    { title, action: "Save", wide: !isChecked, submit },
+    isChecked ? [nameField, settings.fields] : [settings.fields, nameField],
+    kind !== "quota" &&
+      checkbox("Keep the counts in the database (for slow limits)", {
+        name: "durable",
+        checked: stored?.durable,
+      }),
     checkbox(
       "Try it first: count the requests over the limit, but allow them",
       { name: "shadow", checked: stored?.shadow },
@@ -130,7 +148,10 @@ function summary(limit) {
     limit.per === "check"
       ? `fallback ${limit.fallback}`
       : `${PER[limit.per]}, on ${routesOf(limit)}`;
-  return `${rateOf(limit.rate)}, burst ${number(limit.burst)}, ${rest}${limit.shadow ? ", only counting" : ""}`;
+  const size = limit.quota
+    ? quotaOf(limit.quota, limit.burst)
+    : `${rateOf(limit.rate)}, burst ${number(limit.burst)}`;
+  return `${size}, ${rest}${limit.shadow ? ", only counting" : ""}`;
 }
 
 /** @param {View} view @param {Limit} limit */

@@ -19,6 +19,9 @@ import {
   region,
   table,
 } from "../../lib/ui.js";
+import { allowanceField, allowanceIn, quotaOf } from "./quota.js";
+
+/** @typedef {{ rate: Schemas["Rate"], burst: number }} Size */
 
 const SHOWN_OVERRIDES = 100;
 
@@ -34,7 +37,7 @@ const KEYS = {
 /** @param {string} name @param {number} value */
 const integer = (name, value) => integerInput(name, { required: true, value });
 
-/** Creates the fields that a limit and an override have in common. @param {Schemas["OverrideInput"]} [limit] */
+/** Creates the fields that a limit and an override have in common. @param {Size} [limit] */
 export function rateFields(limit) {
   const tokens = field(
     "Tokens",
@@ -63,8 +66,11 @@ export function rateIn(values) {
 }
 
 /** @param {View} view @param {Schemas["Limit"]} limit */
-export function keys(view, { name, per }) {
+export function keys(view, { name, per, quota }) {
   const path = { name };
+  /** @param {Size} size */
+  const sizeOf = ({ rate, burst }) =>
+    quota ? quotaOf(quota, burst) : rateOf(rate);
   const found = h(
     "div",
     { class: "stack", role: "status" },
@@ -91,7 +97,7 @@ export function keys(view, { name, per }) {
     ];
     fill(
       found,
-      describe(key, bucket),
+      describe(key, bucket, sizeOf(bucket), quota),
       local,
       h("div", { class: "row" }, actions),
     );
@@ -137,18 +143,18 @@ export function keys(view, { name, per }) {
       tokens,
     );
   }
-  /** @param {string} key @param {Schemas["OverrideInput"]} current */
+  /** @param {string} key @param {Size} current */
   function override(key, current) {
     const submit = (/** @type {Values} */ values) =>
       api.put("/v1/limits/{name}/override", {
         path,
         query: { key },
-        body: rateIn(values),
+        body: quota ? allowanceIn(values) : rateIn(values),
       });
     return change(
       key,
       { title: `Override ${name} for ${key}`, action: "Save", submit },
-      rateFields(current),
+      quota ? allowanceField(quota, current.burst) : rateFields(current),
     );
   }
   /** @param {string} key */
@@ -175,7 +181,7 @@ export function keys(view, { name, per }) {
   /** @type {Columns<Schemas["LimitOverride"]>} */
   const columns = [
     { title: "Client with an override", cell: ({ key }) => key },
-    { title: "Rate", cell: ({ rate }) => rateOf(rate) },
+    { title: "Rate", cell: sizeOf },
     { title: "Burst", kind: "number", cell: ({ burst }) => number(burst) },
     {
       title: "Actions",
@@ -211,16 +217,16 @@ export function keys(view, { name, per }) {
   return card(header, h("div", { class: "trial" }, search, found), overrides);
 }
 
-/** @param {string} key @param {Schemas["LimitBucket"]} bucket */
-const describe = (
-  key,
-  { rate, burst, overridden, remaining, debt, retry_after_seconds },
-) =>
-  facts({
+/** @param {string} key @param {Schemas["LimitBucket"]} bucket @param {string} rate @param {Schemas["Quota"]} [quota] */
+function describe(key, bucket, rate, quota) {
+  const { burst, overridden, remaining, debt, retry_after_seconds } = bucket;
+  return facts({
     "Bucket of": key,
-    Rate: [rateOf(rate), " ", overridden && badge("Overridden")],
+    Rate: [rate, " ", overridden && badge("Overridden")],
     Remaining: `${number(remaining)} of ${number(burst)}`,
     Debt: debt > 0 && `${number(debt)} tokens`,
     "Next token in":
-      retry_after_seconds > 0 && duration(retry_after_seconds * 1000),
+      !quota && retry_after_seconds > 0 && duration(retry_after_seconds * 1000),
+    "Resets in": quota && duration(bucket.reset_after_seconds * 1000),
   });
+}

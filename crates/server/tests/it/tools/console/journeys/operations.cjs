@@ -287,6 +287,24 @@ exports.limits = async (user) => {
   await user.confirm("Delete");
   await user.row("anonymous").waitFor();
   assert.equal(await user.row("mails").count(), 0);
+
+  await user.press("New quota");
+  await user.confirm("Save", {
+    Name: "plan",
+    Tokens: 5,
+    "Time zone": "Asia/Tokyo",
+  });
+  await user.sees("5 each day (Asia/Tokyo)");
+  await user.press("Edit", user.row("plan"));
+  await user.audit();
+  await user.confirm("Save", { "Tokens each day": 7 });
+  await user.sees("7 each day (Asia/Tokyo)");
+  await user.fill({ "Bucket key": "ada" });
+  await user.press("Look up");
+  await user.sees("Resets in");
+  await user.press("Override");
+  await user.confirm("Save", { "Tokens each day": 50 });
+  await user.sees("50 of 50");
 };
 
 /** Returns OTLP of requests whose searches became slow 30 seconds ago. They continue into the future, so that the incident stays open. */
