@@ -1152,7 +1152,8 @@ class Operations(Transport):
         """Set the rate of a queue (`PUT /v1/queues/{queue}/rate`).
 
         All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token
-        too. A new rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe."""
+        too. A new rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe. The
+        server's own queues, such as `images`, get 403."""
         return cast("types.QueueRate", self._send(Route("PUT", f"/v1/queues/{segment(queue)}/rate", "never", "json", body=body), options))
 
     def delete_queue_rate(self, queue: str, **options: Unpack[RequestOptions]) -> None:
@@ -3158,7 +3159,8 @@ class AsyncOperations(AsyncTransport):
         """Set the rate of a queue (`PUT /v1/queues/{queue}/rate`).
 
         All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token
-        too. A new rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe."""
+        too. A new rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe. The
+        server's own queues, such as `images`, get 403."""
         return cast(
             "types.QueueRate", await self._send(Route("PUT", f"/v1/queues/{segment(queue)}/rate", "never", "json", body=body), options)
         )

@@ -508,6 +508,11 @@ class Check(TypedDict):
     Whether the cost has already been incurred. If so, the tokens are always taken, even if the bucket goes below zero, and the call is
     allowed if the bucket had a token before.
     """
+    receipt: NotRequired[bool]
+    """
+    Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
+    quota, and cannot be combined with `postpaid`.
+    """
 
 
 class CheckInput(TypedDict):
@@ -531,6 +536,11 @@ class CheckInput(TypedDict):
     """
     Whether the cost has already been incurred. If so, the tokens are always taken, even if the bucket goes below zero, and the call is
     allowed if the bucket had a token before.
+    """
+    receipt: NotRequired[bool]
+    """
+    Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
+    quota, and cannot be combined with `postpaid`.
     """
     checks: NotRequired[list[Check] | None]
     """
@@ -1808,11 +1818,16 @@ class LimitDecision(TypedDict):
     """
     reset_after_seconds: float
     """
-    Seconds until the bucket is full.
+    Seconds until the bucket is full, or until a quota resets.
     """
     bound: int
     """
     Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
+    """
+    receipt: NotRequired[str]
+    """
+    Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if the check took no tokens from the
+    database: after a denial, with a cost of 0, or during a fallback.
     """
 
 
@@ -2495,6 +2510,12 @@ class QueueRate(TypedDict):
     """
 
 
+QuotaPeriod: TypeAlias = Literal["day", "month"]
+"""
+Calendar period after which a quota resets.
+"""
+
+
 class Rate(TypedDict):
     """
     Rate at which tokens are added to a bucket, evenly over the period.
@@ -2520,6 +2541,21 @@ class RatedQueue(TypedDict):
     burst: int
     """
     Number of jobs that can start at once after a pause.
+    """
+
+
+class ReceiptInput(TypedDict):
+    """
+    The receipt of a check.
+    """
+
+    key: str
+    """
+    Bucket key of the check.
+    """
+    receipt: str
+    """
+    The `receipt` from the check's decision.
     """
 
 
@@ -4563,59 +4599,6 @@ class KeyInput(TypedDict):
     """
 
 
-class Limit(TypedDict):
-    """
-    Rate limit.
-    """
-
-    name: str
-    """
-    Name of the limit.
-    """
-    rate: Rate
-    burst: int
-    """
-    Size of a bucket in tokens.
-    """
-    per: LimitPer
-    callers: LimitCallers
-    routes: list[str]
-    """
-    Routes that the limit applies to. Unless `per` is `check`, an empty list means all routes.
-    """
-    local: bool
-    """
-    Whether each server has its own buckets, so that N servers admit N times as much.
-    """
-    durable: bool
-    """
-    Whether the buckets are in the database, whichever store `limiter.backend` selects.
-    """
-    fallback: Fallback
-    servers: NotRequired[int | None]
-    """
-    Number of servers for the fallback `share`. If it is missing, the registered servers are counted.
-    """
-    shadow: bool
-    """
-    Whether the limit only counts the requests that it would deny, and allows all.
-    """
-    parts: int
-    """
-    Number of parts of each bucket in a Redis Cluster.
-    """
-    initial: InitialTokens
-    source: LimitSource
-    version: NotRequired[int | None]
-    """
-    Version, which increases with each change. Missing for limits from the configuration file.
-    """
-    updated_at: NotRequired[str | None]
-    """
-    Time of the last change.
-    """
-
-
 class LimitBucket(TypedDict):
     """
     State of the bucket of one key.
@@ -4648,71 +4631,7 @@ class LimitBucket(TypedDict):
     """
     reset_after_seconds: float
     """
-    Seconds until the bucket is full.
-    """
-
-
-class LimitInput(TypedDict):
-    """
-    Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep their values.
-    """
-
-    rate: Rate
-    burst: int
-    """
-    Size of a bucket in tokens.
-    """
-    per: NotRequired[LimitPer]
-    """
-    How requests are assigned to buckets. With the default, `check`, your applications check the limit themselves. With any other value,
-    the limit applies to this API's routes.
-    """
-    callers: NotRequired[LimitCallers]
-    """
-    Callers that the limit applies to; default `all`.
-    """
-    routes: NotRequired[LimitInputRoutes]
-    """
-    Routes that the limit applies to, from `routes` of `GET /v1/limits`; default all of them.
-    """
-    fallback: NotRequired[Fallback]
-    """
-    Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`, and `deny` is not allowed.
-    """
-    servers: NotRequired[int | None]
-    """
-    Number of servers for the fallback `share`; default the number of registered servers.
-    """
-    shadow: NotRequired[bool]
-    """
-    Whether the limit only counts the requests that it would deny, and allows all.
-    """
-    durable: NotRequired[bool]
-    """
-    Whether the buckets are in the database, whichever store `limiter.backend` selects.
-    """
-    parts: NotRequired[int | None]
-    """
-    Number of parts of each bucket in a Redis Cluster; default 1.
-    """
-    initial: NotRequired[InitialTokens]
-    """
-    How many tokens a bucket has before its first use; default `auto`. On routes, it is always `full`.
-    """
-
-
-class LimitList(TypedDict):
-    """
-    List of rate limits.
-    """
-
-    items: list[Limit]
-    """
-    Limits from the configuration file, then at most 1,000 stored limits, sorted by name.
-    """
-    routes: list[str]
-    """
-    Routes to which a stored limit can apply. There are none if `limiter.enabled` is false, and then no limit applies to a route.
+    Seconds until the bucket is full, or until a quota resets.
     """
 
 
@@ -4830,10 +4749,13 @@ class OverrideInput(TypedDict):
     Rate and burst for one key.
     """
 
-    rate: Rate
+    rate: NotRequired[Rate]
+    """
+    Required, except for a quota, whose rate follows from its `burst`.
+    """
     burst: int
     """
-    Size of the bucket in tokens.
+    Size of the bucket in tokens. For a quota, it is the number of tokens in each period.
     """
 
 
@@ -5178,6 +5100,19 @@ class QueueList(TypedDict):
     rates: list[RatedQueue]
     """
     Queues that have a rate, with or without jobs.
+    """
+
+
+class Quota(TypedDict):
+    """
+    Calendar of a quota, which allows each bucket key `burst` tokens in each period. It cannot be changed or removed. A response has it
+    only if the request had it too, or had `details=true`.
+    """
+
+    period: QuotaPeriod
+    time_zone: str
+    """
+    IANA time zone at whose midnight a period begins.
     """
 
 
@@ -6388,6 +6323,129 @@ class JobsInput(TypedDict):
     jobs: list[JobInput]
     """
     Jobs, with the fields of `POST /v1/jobs`.
+    """
+
+
+class Limit(TypedDict):
+    """
+    Rate limit.
+    """
+
+    name: str
+    """
+    Name of the limit.
+    """
+    rate: Rate
+    burst: int
+    """
+    Size of a bucket in tokens. For a quota, it is the number of tokens in each period.
+    """
+    quota: NotRequired[Quota]
+    per: LimitPer
+    callers: LimitCallers
+    routes: list[str]
+    """
+    Routes that the limit applies to. Unless `per` is `check`, an empty list means all routes.
+    """
+    local: bool
+    """
+    Whether each server has its own buckets, so that N servers admit N times as much.
+    """
+    durable: bool
+    """
+    Whether the buckets are in the database, whichever store `limiter.backend` selects.
+    """
+    fallback: Fallback
+    servers: NotRequired[int | None]
+    """
+    Number of servers for the fallback `share`. If it is missing, the registered servers are counted.
+    """
+    shadow: bool
+    """
+    Whether the limit only counts the requests that it would deny, and allows all.
+    """
+    parts: int
+    """
+    Number of parts of each bucket in a Redis Cluster.
+    """
+    initial: InitialTokens
+    source: LimitSource
+    version: NotRequired[int | None]
+    """
+    Version, which increases with each change. Missing for limits from the configuration file.
+    """
+    updated_at: NotRequired[str | None]
+    """
+    Time of the last change.
+    """
+
+
+class LimitInput(TypedDict):
+    """
+    Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep their values.
+    """
+
+    rate: NotRequired[Rate]
+    """
+    Required, except for a quota, whose rate follows from its `burst`.
+    """
+    burst: int
+    """
+    Size of a bucket in tokens. For a quota, it is the number of tokens in each period.
+    """
+    quota: NotRequired[Quota]
+    per: NotRequired[LimitPer]
+    """
+    How requests are assigned to buckets. With the default, `check`, your applications check the limit themselves. With any other value,
+    the limit applies to this API's routes.
+    """
+    callers: NotRequired[LimitCallers]
+    """
+    Callers that the limit applies to; default `all`.
+    """
+    routes: NotRequired[LimitInputRoutes]
+    """
+    Routes that the limit applies to, from `routes` of `GET /v1/limits`; default all of them.
+    """
+    fallback: NotRequired[Fallback]
+    """
+    Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`, and `deny` is not allowed.
+    """
+    servers: NotRequired[int | None]
+    """
+    Number of servers for the fallback `share`; default the number of registered servers.
+    """
+    shadow: NotRequired[bool]
+    """
+    Whether the limit only counts the requests that it would deny, and allows all.
+    """
+    durable: NotRequired[bool]
+    """
+    Whether the buckets are in the database, whichever store `limiter.backend` selects. The default is false, except for a quota,
+    which is always durable.
+    """
+    parts: NotRequired[int | None]
+    """
+    Number of parts of each bucket in a Redis Cluster; default 1.
+    """
+    initial: NotRequired[InitialTokens]
+    """
+    How many tokens a bucket has before its first use; default `auto`. On routes, it is always `full`.
+    """
+
+
+class LimitList(TypedDict):
+    """
+    List of rate limits.
+    """
+
+    items: list[Limit]
+    """
+    Limits from the configuration file, then at most 1,000 stored limits, sorted by name.
+    """
+    routes: list[str]
+    """
+    Routes to which a stored limit can apply. There are none if `limiter.enabled` is false, and then no limit applies to a route.
     """
 
 

@@ -1101,7 +1101,8 @@ export class Operations extends Transport {
    * Set the rate of a queue (`PUT /v1/queues/{queue}/rate`).
    *
    * All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token too. A
-   * new rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe.
+   * new rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe. The server's own
+   * queues, such as `images`, get 403.
    */
   putQueueRate(queue: string, body: schema.QueueRate, options?: RequestOptions): Promise<schema.QueueRate> {
     return this.send({ method: "PUT", path: `/v1/queues/${segment(queue)}/rate`, retry: "never", returns: "json", body }, options);

@@ -929,6 +929,8 @@ export interface paths {
          *     Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and `initial`
          *     return to their defaults.
          *
+         *     With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` keeps what was used.
+         *
          *     With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those that an
          *     operator needs during an incident. An API key that is restricted to certain limits cannot change `per`, `callers` or `routes`.
          */
@@ -1018,6 +1020,8 @@ export interface paths {
          * Override a rate limit for one bucket key
          * @description The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately and to all
          *     others within two seconds. Limits from the configuration file can have overrides too.
+         *
+         *     For a quota, send only `burst`. What the bucket key has used in this period still counts.
          */
         put: operations["put_override"];
         post?: never;
@@ -1042,6 +1046,27 @@ export interface paths {
         get: operations["list_overrides"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/limits/{name}/return": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Return the tokens of a check
+         * @description Gives back the tokens that a check with `"receipt": true` has taken, within a minute of that check. Repeating the request changes
+         *     nothing. If a quota has reset since the check, the request succeeds, but the new period gets no tokens.
+         */
+        post: operations["return_tokens"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1494,7 +1519,8 @@ export interface paths {
         /**
          * Set the rate of a queue
          * @description All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token too. A new
-         *     rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe.
+         *     rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe. The server's own queues,
+         *     such as `images`, get 403.
          */
         put: operations["put_queue_rate"];
         post?: never;
@@ -2887,6 +2913,11 @@ export interface components {
              *     allowed if the bucket had a token before.
              */
             postpaid?: boolean;
+            /**
+             * @description Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
+             *     quota, and cannot be combined with `postpaid`.
+             */
+            receipt?: boolean;
         };
         /** @description One check, or several in `checks`. */
         CheckInput: {
@@ -2910,6 +2941,11 @@ export interface components {
              *     allowed if the bucket had a token before.
              */
             postpaid?: boolean;
+            /**
+             * @description Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
+             *     quota, and cannot be combined with `postpaid`.
+             */
+            receipt?: boolean;
             /** @description Several checks. All take their tokens or none does. */
             checks?: components["schemas"]["Check"][] | null;
         };
@@ -4453,9 +4489,10 @@ export interface components {
             rate: components["schemas"]["Rate"];
             /**
              * Format: int64
-             * @description Size of a bucket in tokens.
+             * @description Size of a bucket in tokens. For a quota, it is the number of tokens in each period.
              */
             burst: number;
+            quota?: components["schemas"]["Quota"];
             per: components["schemas"]["LimitPer"];
             callers: components["schemas"]["LimitCallers"];
             /** @description Routes that the limit applies to. Unless `per` is `check`, an empty list means all routes. */
@@ -4519,7 +4556,7 @@ export interface components {
             retry_after_seconds: number;
             /**
              * Format: double
-             * @description Seconds until the bucket is full.
+             * @description Seconds until the bucket is full, or until a quota resets.
              */
             reset_after_seconds: number;
         };
@@ -4546,7 +4583,7 @@ export interface components {
             retry_after_seconds: number;
             /**
              * Format: double
-             * @description Seconds until the bucket is full.
+             * @description Seconds until the bucket is full, or until a quota resets.
              */
             reset_after_seconds: number;
             /**
@@ -4554,16 +4591,23 @@ export interface components {
              * @description Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
              */
             bound: number;
+            /**
+             * @description Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if the check took no tokens from the
+             *     database: after a denial, with a cost of 0, or during a fallback.
+             */
+            receipt?: string;
         };
         /** @description Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep their values. */
         LimitInput: {
-            rate: components["schemas"]["Rate"];
+            /** @description Required, except for a quota, whose rate follows from its `burst`. */
+            rate?: components["schemas"]["Rate"];
             /**
              * Format: int64
-             * @description Size of a bucket in tokens.
+             * @description Size of a bucket in tokens. For a quota, it is the number of tokens in each period.
              * @example 200
              */
             burst: number;
+            quota?: components["schemas"]["Quota"];
             /**
              * @description How requests are assigned to buckets. With the default, `check`, your applications check the limit themselves. With any other value,
              *     the limit applies to this API's routes.
@@ -4582,7 +4626,10 @@ export interface components {
             servers?: number | null;
             /** @description Whether the limit only counts the requests that it would deny, and allows all. */
             shadow?: boolean;
-            /** @description Whether the buckets are in the database, whichever store `limiter.backend` selects. */
+            /**
+             * @description Whether the buckets are in the database, whichever store `limiter.backend` selects. The default is false, except for a quota,
+             *     which is always durable.
+             */
             durable?: boolean;
             /**
              * Format: int32
@@ -4913,10 +4960,11 @@ export interface components {
         };
         /** @description Rate and burst for one key. */
         OverrideInput: {
-            rate: components["schemas"]["Rate"];
+            /** @description Required, except for a quota, whose rate follows from its `burst`. */
+            rate?: components["schemas"]["Rate"];
             /**
              * Format: int64
-             * @description Size of the bucket in tokens.
+             * @description Size of the bucket in tokens. For a quota, it is the number of tokens in each period.
              * @example 1000
              */
             burst: number;
@@ -5647,6 +5695,23 @@ export interface components {
              */
             burst: number;
         };
+        /**
+         * @description Calendar of a quota, which allows each bucket key `burst` tokens in each period. It cannot be changed or removed. A response has it
+         *     only if the request had it too, or had `details=true`.
+         */
+        Quota: {
+            period: components["schemas"]["QuotaPeriod"];
+            /**
+             * @description IANA time zone at whose midnight a period begins.
+             * @example Europe/Berlin
+             */
+            time_zone: string;
+        };
+        /**
+         * @description Calendar period after which a quota resets.
+         * @enum {string}
+         */
+        QuotaPeriod: "day" | "month";
         /** @description Rate at which tokens are added to a bucket, evenly over the period. */
         Rate: {
             /**
@@ -5671,6 +5736,19 @@ export interface components {
              * @description Number of jobs that can start at once after a pause.
              */
             burst: number;
+        };
+        /** @description The receipt of a check. */
+        ReceiptInput: {
+            /**
+             * @description Bucket key of the check.
+             * @example customer-4711
+             */
+            key: string;
+            /**
+             * @description The `receipt` from the check's decision.
+             * @example 5f0c3a9e7b1d4c26a8e09b3f6d217c45
+             */
+            receipt: string;
         };
         /** @description A condition of the recovery. */
         RecoveryCheck: {
@@ -7447,8 +7525,11 @@ export type Quantiles = components['schemas']['Quantiles'];
 export type Queue = components['schemas']['Queue'];
 export type QueueList = components['schemas']['QueueList'];
 export type QueueRate = components['schemas']['QueueRate'];
+export type Quota = components['schemas']['Quota'];
+export type QuotaPeriod = components['schemas']['QuotaPeriod'];
 export type Rate = components['schemas']['Rate'];
 export type RatedQueue = components['schemas']['RatedQueue'];
+export type ReceiptInput = components['schemas']['ReceiptInput'];
 export type RecoveryCheck = components['schemas']['RecoveryCheck'];
 export type RefundInput = components['schemas']['RefundInput'];
 export type RelatedProducts = components['schemas']['RelatedProducts'];
@@ -12995,7 +13076,10 @@ export interface operations {
     };
     list_limits: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Whether to add `quota` to a limit that has one */
+                details?: boolean;
+            };
             header?: never;
             path?: never;
             cookie?: never;
@@ -13225,7 +13309,10 @@ export interface operations {
     };
     get_limit: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Whether to add `quota` to a limit that has one */
+                details?: boolean;
+            };
             header?: never;
             path: {
                 /** @description Name of the limit */
@@ -14289,6 +14376,139 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    return_tokens: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Name of the limit */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReceiptInput"];
+            };
+        };
+        responses: {
+            /** @description Returned */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`); Unknown or expired receipt (`invalid-receipt`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
