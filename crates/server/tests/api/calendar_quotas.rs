@@ -134,6 +134,8 @@ async fn a_quota_is_shown_on_request_and_survives_being_sent_back(limits: Limits
         [&quota, &json!(20)]
     );
     assert_eq!(limits.get("?details=true").await["items"][0], detailed);
+    // Release 0.2 ignores every parameter of these routes.
+    assert_eq!(limits.get("/plan?details=true&cache=1").await, detailed);
     limits.put("plan", &detailed).ok().await;
 }
 

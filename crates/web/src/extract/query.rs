@@ -36,6 +36,12 @@ pub trait QueryParameters: DeserializeOwned + IntoParams {
     fn error_detail(_name: &str) -> Option<String> {
         None
     }
+
+    /// Whether a parameter is ignored instead of rejected. A route that was released without any parameters has ignored all, so it must
+    /// keep doing that when it gets its first one.
+    fn ignores(_name: &str) -> bool {
+        false
+    }
 }
 
 impl<T: QueryParameters, S: Send + Sync> FromRequestParts<S> for Query<T> {
@@ -50,7 +56,9 @@ impl<T: QueryParameters, S: Send + Sync> FromRequestParts<S> for Query<T> {
 fn parse<T: QueryParameters>(parameters: Parameters) -> Result<T, Problem> {
     let mut by_name: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (name, value) in parameters {
-        by_name.entry(name).or_default().push(value);
+        if !T::ignores(&name) {
+            by_name.entry(name).or_default().push(value);
+        }
     }
     // Serde's errors do not name the field, but it stops at the first error, so the error belongs to the last parameter read.
     let mut last_name = "";

@@ -60,4 +60,8 @@ pub(crate) struct DetailsQuery {
     pub(super) details: bool,
 }
 
-impl QueryParameters for DetailsQuery {}
+impl QueryParameters for DetailsQuery {
+    fn ignores(name: &str) -> bool {
+        name != "details"
+    }
+}
