@@ -27,12 +27,16 @@ DECLARE
     admitted_at CONSTANT timestamptz := clock_timestamp();
     max_locks integer := 100;
 BEGIN
+    -- By default, PostgreSQL's lock table has room for 6,400 locks. Large batches share seven permits, so that they cannot fill it.
+    FOR permit IN 1..7 LOOP
+        EXIT WHEN max_locks >= cardinality(keys);
+        IF pg_try_advisory_xact_lock(hashtextextended('stanchion many keys', permit)) THEN
+            max_locks := max_locks + 500;
+        END IF;
+    END LOOP;
     IF current_setting('transaction_isolation') <> 'read committed' THEN
         -- The transaction's snapshot may lack jobs that have a place.
         max_locks := 0;
-    ELSIF cardinality(keys) > max_locks AND pg_try_advisory_xact_lock(hashtextextended('stanchion many keys', 0)) THEN
-        -- PostgreSQL's lock table has room for a few thousand locks in all, so only one transaction at a time takes many.
-        max_locks := 2000;
     END IF;
     WITH tried AS MATERIALIZED (
         SELECT k.queue, k.key, CASE
@@ -45,51 +49,53 @@ BEGIN
     )
     SELECT array_agg(queue), array_agg(key) INTO queues, keys FROM tried WHERE is_locked;
 
-    -- This statement has a new snapshot, so it sees what the previous holder of each lock has done.
-    WITH next AS MATERIALIZED (
-        SELECT k.queue, k.key, line.since, line.is_due, (
-            SELECT j.ctid FROM stanchion_jobs.jobs AS j WHERE line.is_due AND j.ctid = line.ctid FOR NO KEY UPDATE SKIP LOCKED
-        ) AS locked_row
-        FROM unnest(queues, keys) AS k (queue, key)
-        CROSS JOIN LATERAL (
-            SELECT count(*) AS taken, (array_agg(oldest_first.concurrency_max))[1] AS max
-            FROM (
-                SELECT j.concurrency_max FROM stanchion_jobs.jobs AS j
-                WHERE j.queue = k.queue AND j.concurrency_key = k.key AND j.run_at <> '3000-01-01Z'
-                ORDER BY j.concurrency_since, j.id
-            ) AS oldest_first
-        ) AS places
-        CROSS JOIN LATERAL (
-            -- A job without a delay is due even if the clock has been set back.
-            SELECT j.ctid, j.concurrency_since AS since, j.concurrency_since <= greatest(admitted_at, j.created_at) AS is_due
-            FROM stanchion_jobs.jobs AS j
-            WHERE j.queue = k.queue AND j.concurrency_key = k.key AND j.run_at = '3000-01-01Z'
-            ORDER BY j.concurrency_since, j.id
-            LIMIT greatest(0, coalesce(places.max, (
-                SELECT first.concurrency_max FROM stanchion_jobs.jobs AS first
-                WHERE first.queue = k.queue AND first.concurrency_key = k.key AND first.run_at = '3000-01-01Z'
-                ORDER BY first.concurrency_since, first.id
-                LIMIT 1
-            )) - places.taken)
-        ) AS line
-    ), admitted AS (
-        UPDATE stanchion_jobs.jobs SET run_at = admitted_at, concurrency_since = admitted_at
-        WHERE ctid = ANY (ARRAY(SELECT locked_row FROM next WHERE locked_row IS NOT NULL))
-    ), replaced AS (
-        -- A key needs a request for its next delayed job only, and none if that job was cancelled.
+    -- A key needs a request for its next delayed job only, and none if that job was cancelled. The loop below makes a new one.
+    IF EXISTS (SELECT FROM stanchion_jobs.admission_requests WHERE due_at > 'epoch') THEN
         DELETE FROM stanchion_jobs.admission_requests
         WHERE ctid = ANY (ARRAY(
             SELECT later.ctid
             FROM unnest(queues, keys) AS k (queue, key)
             CROSS JOIN LATERAL (
-                SELECT r.ctid FROM stanchion_jobs.admission_requests AS r
-                WHERE r.queue = k.queue AND r.key = k.key AND r.due_at > 'epoch'
+                SELECT r.ctid FROM stanchion_jobs.admission_requests AS r WHERE r.queue = k.queue AND r.key = k.key AND r.due_at > 'epoch'
                 FOR UPDATE SKIP LOCKED
             ) AS later
-        ))
-    )
-    INSERT INTO stanchion_jobs.admission_requests (queue, key, due_at)
-    SELECT queue, key, min(CASE WHEN is_due THEN 'epoch' ELSE since END) FROM next WHERE locked_row IS NULL GROUP BY queue, key;
+        ));
+    END IF;
+
+    -- The statement has a new snapshot, so it sees what the previous holder of each lock has done. If no job of a key has a place, it
+    -- admits only the first one. A second round then fills the other places that this job's limit allows.
+    WHILE keys IS NOT NULL LOOP
+        WITH next AS MATERIALIZED (
+            SELECT k.queue, k.key, line.since, line.is_due, places.taken = 0 AND line.max > 1 AS opens_places, (
+                SELECT j.ctid FROM stanchion_jobs.jobs AS j WHERE line.is_due AND j.ctid = line.ctid FOR NO KEY UPDATE SKIP LOCKED
+            ) AS locked_row
+            FROM unnest(queues, keys) AS k (queue, key)
+            CROSS JOIN LATERAL (
+                SELECT count(*) AS taken, (array_agg(oldest_first.concurrency_max))[1] AS max
+                FROM (
+                    SELECT j.concurrency_max FROM stanchion_jobs.jobs AS j
+                    WHERE j.queue = k.queue AND j.concurrency_key = k.key AND j.run_at <> '3000-01-01Z'
+                    ORDER BY j.concurrency_since, j.id
+                ) AS oldest_first
+            ) AS places
+            CROSS JOIN LATERAL (
+                -- A job without a delay is due even if the clock has been set back.
+                SELECT j.ctid, j.concurrency_max AS max, j.concurrency_since AS since,
+                    j.concurrency_since <= greatest(admitted_at, j.created_at) AS is_due
+                FROM stanchion_jobs.jobs AS j
+                WHERE j.queue = k.queue AND j.concurrency_key = k.key AND j.run_at = '3000-01-01Z'
+                ORDER BY j.concurrency_since, j.id
+                LIMIT greatest(coalesce(places.max, 1) - places.taken, 0)
+            ) AS line
+        ), admitted AS (
+            UPDATE stanchion_jobs.jobs SET run_at = admitted_at, concurrency_since = admitted_at
+            WHERE ctid = ANY (ARRAY(SELECT locked_row FROM next WHERE locked_row IS NOT NULL))
+        ), requested AS (
+            INSERT INTO stanchion_jobs.admission_requests (queue, key, due_at)
+            SELECT queue, key, min(CASE WHEN is_due THEN 'epoch' ELSE since END) FROM next WHERE locked_row IS NULL GROUP BY queue, key
+        )
+        SELECT array_agg(queue), array_agg(key) INTO queues, keys FROM next WHERE opens_places AND locked_row IS NOT NULL;
+    END LOOP;
 END
 $$;
 

@@ -9,7 +9,7 @@ ALTER TABLE stanchion_jobs_jobs ADD COLUMN concurrency_since_us INTEGER;
 ALTER TABLE stanchion_jobs_history ADD COLUMN concurrency_key TEXT;
 ALTER TABLE stanchion_jobs_history ADD COLUMN concurrency_max INTEGER;
 
--- Keys that the sweep has to look at: at once, or when a delayed job is due.
+-- Keys that the sweep has to look at when a delayed job is due. A backup of PostgreSQL can also have requests that are due at once.
 CREATE TABLE stanchion_jobs_admission_requests (
     queue TEXT NOT NULL,
     key TEXT NOT NULL,
@@ -18,10 +18,3 @@ CREATE TABLE stanchion_jobs_admission_requests (
     PRIMARY KEY (queue, key, due_at_us, id)
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX stanchion_jobs_admission_requests_due ON stanchion_jobs_admission_requests (due_at_us);
-
--- We pass on a job's place in the transaction that ends it. Release 0.2 does not, and is recognized by the key that its history lacks.
-CREATE TRIGGER stanchion_jobs_ended_without_admission AFTER DELETE ON stanchion_jobs_jobs
-WHEN old.concurrency_key IS NOT NULL AND (SELECT concurrency_key FROM stanchion_jobs_history WHERE id = old.id) IS NULL
-BEGIN
-    INSERT INTO stanchion_jobs_admission_requests (queue, key) VALUES (old.queue, old.concurrency_key);
-END;

@@ -18,6 +18,7 @@ use async_trait::async_trait;
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_store::{Listener, Sqlite, Store, StoreError, Transaction};
+use tokio::sync::Mutex;
 
 use super::ending::needs_hint;
 use super::{
@@ -45,6 +46,8 @@ pub(super) struct SqliteJobs {
     store: Store,
     sqlite: Sqlite,
     clock: Clock,
+    /// The last concurrency key whose line a sweep has checked.
+    sweep_cursor: Mutex<admission::Key>,
 }
 
 impl SqliteJobs {
@@ -53,6 +56,7 @@ impl SqliteJobs {
             clock: store.clock().clone(),
             store,
             sqlite,
+            sweep_cursor: Mutex::default(),
         }
     }
 
@@ -236,14 +240,24 @@ impl JobStore for SqliteJobs {
     async fn sweep(&self, limit: u32) -> Result<u64, StoreError> {
         // There is rarely anything to do, and a read does not wait for the writer.
         let now = self.clock.now();
-        let read = move |connection: &Connection| admission::due_requests(connection, now, 1);
-        if self.sqlite.look_up("jobs_sweep", read).await?.is_empty() {
+        let mut cursor = self.sweep_cursor.lock().await;
+        let after = cursor.clone();
+        let read =
+            move |connection: &Connection| admission::keys_to_sweep(connection, now, after, limit);
+        let (keys, next) = self.sqlite.read("jobs_sweep", read).await?;
+        *cursor = next;
+        if keys.is_empty() {
             return Ok(0);
         }
-        let sweep = move |connection: &Connection, now| admission::sweep(connection, now, limit);
-        let requests = self.write("jobs_sweep", sweep).await?;
-        self.hint_if(requests > 0);
-        Ok(requests)
+        let admit = move |connection: &Connection, now| {
+            for (queue, key) in &keys {
+                admission::admit(connection, now, queue, key)?;
+            }
+            Ok(keys.len() as u64)
+        };
+        let swept = self.write("jobs_sweep", admit).await?;
+        self.store.hint_jobs();
+        Ok(swept)
     }
 
     async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError> {

@@ -248,7 +248,7 @@ pub(super) async fn racing_servers_keep_the_limit_and_leave_no_job_blocked(subje
 
 /// There are more keys than one transaction locks on PostgreSQL.
 pub(super) async fn thousands_of_keys_are_admitted(subject: Subject) {
-    let jobs = (0..2500).map(|n| subject.keyed(&n.to_string(), 1));
+    let jobs = (0..4000).map(|n| subject.keyed(&n.to_string(), 1));
     subject.enqueue(jobs.collect()).await;
     while subject.sweep().await > 0 {}
     let depth = subject
@@ -257,5 +257,5 @@ pub(super) async fn thousands_of_keys_are_admitted(subject: Subject) {
         .await
         .expect("a result")
         .remove(0);
-    assert_eq!((depth.backlog, depth.blocked), (2500, 0));
+    assert_eq!((depth.backlog, depth.blocked), (4000, 0));
 }

@@ -9,7 +9,7 @@ use stanchion_testkit::Postgres;
 
 use crate::databases;
 use crate::worker::alone::{claim, holder};
-use crate::worker::bench::enqueue_with;
+use crate::worker::bench::{enqueue_with, queue};
 
 /// Ends the first of two jobs with `delete`, which knows nothing of keys.
 async fn assert_admits_the_successor(subject: Subject, delete: impl AsyncFnOnce()) {
@@ -31,6 +31,30 @@ async fn assert_admits_the_successor(subject: Subject, delete: impl AsyncFnOnce(
     delete().await;
     subject.backend.sweep(9).await.unwrap();
     assert_eq!(claim().await, ids[1..]);
+}
+
+#[tokio::test]
+async fn sweeps_reach_every_line_that_an_old_server_has_left_on_sqlite() {
+    let (subject, file) = databases::sqlite().await;
+    for name in ["a", "b"] {
+        for key in ["1", "1", "2", "2", "3", "3"] {
+            enqueue_with(&subject, "copy", |job| {
+                job.queue = queue(name);
+                job.concurrency = Concurrency::new(key, 1).ok();
+            })
+            .await;
+        }
+    }
+    file.execute("DELETE FROM stanchion_jobs_jobs WHERE run_at_us = concurrency_since_us AND concurrency_key <> '1'");
+    for _ in 0..3 {
+        subject.backend.sweep(2).await.unwrap();
+    }
+    let depths = subject.backend.depth(9).await.unwrap();
+    let counts: Vec<_> = depths
+        .iter()
+        .map(|depth| (depth.backlog, depth.blocked))
+        .collect();
+    assert_eq!(counts, [(3, 1), (3, 1)]);
 }
 
 #[tokio::test]

@@ -1,5 +1,7 @@
 //! Gives the free places of a concurrency key to the jobs that are next in line.
 
+use std::collections::BTreeSet;
+
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
@@ -8,6 +10,7 @@ use crate::model::JobId;
 
 pub(super) const PLACES: &str = include_str!("places.sql");
 pub(super) const LINE: &str = include_str!("line.sql");
+pub(super) const NEXT_KEY: &str = include_str!("next_key.sql");
 pub(super) const ADMIT: &str =
     "UPDATE stanchion_jobs_jobs SET run_at_us = ?2, concurrency_since_us = ?2 WHERE id = ?1";
 pub(super) const KEY: &str = "SELECT queue, concurrency_key FROM stanchion_jobs_jobs WHERE id = ?1 AND concurrency_key IS NOT NULL";
@@ -17,8 +20,19 @@ pub(super) const DELETE_REQUESTS: &str =
     "DELETE FROM stanchion_jobs_admission_requests WHERE queue = ?1 AND key = ?2";
 pub(super) const DUE_REQUESTS: &str = "SELECT queue, key FROM stanchion_jobs_admission_requests WHERE due_at_us <= ?1 ORDER BY due_at_us LIMIT ?2";
 
+/// Number of lines that one sweep checks, which takes a few milliseconds.
+const LINES_PER_SWEEP: usize = 250;
+
 /// A queue and a concurrency key.
 pub(super) type Key = (String, String);
+
+/// The jobs at the front of a line for which there are places.
+#[derive(Default)]
+struct Front {
+    due: Vec<[u8; 16]>,
+    /// Time at which the next one is due, if a place is left for it.
+    next_due_at_us: Option<i64>,
+}
 
 /// Admits as many jobs of a key as it has free places, and returns whether there were any. If a place is left for a delayed job, the sweep
 /// is asked to come back then.
@@ -28,27 +42,30 @@ pub(super) fn admit(
     queue: &str,
     key: &str,
 ) -> Result<bool, StoreError> {
-    let mut delete_requests = connection.prepare_cached(DELETE_REQUESTS)?;
-    delete_requests.execute((queue, key))?;
-    let next = next_jobs(connection, now, queue, key)?;
-    for id in &next {
+    let front = front(connection, now, queue, key)?;
+    for id in &front.due {
         let mut admit = connection.prepare_cached(ADMIT)?;
         admit.execute((id, now.as_micros()))?;
     }
-    Ok(!next.is_empty())
+    let mut delete_requests = connection.prepare_cached(DELETE_REQUESTS)?;
+    delete_requests.execute((queue, key))?;
+    if let Some(due_at_us) = front.next_due_at_us {
+        let mut request = connection.prepare_cached(REQUEST)?;
+        request.execute((queue, key, due_at_us))?;
+    }
+    Ok(!front.due.is_empty())
 }
 
-/// Returns the due jobs for which there is a place, and requests the admission of the first delayed one.
-fn next_jobs(
+fn front(
     connection: &Connection,
     now: Timestamp,
     queue: &str,
     key: &str,
-) -> Result<Vec<[u8; 16]>, StoreError> {
+) -> Result<Front, StoreError> {
     let mut places = connection.prepare_cached(PLACES)?;
     let limits = places.query_map((queue, key), |row| row.get(0))?;
     let mut limits: Vec<u16> = limits.collect::<Result<_, _>>()?;
-    let mut next = Vec::new();
+    let mut front = Front::default();
     let mut line = connection.prepare_cached(LINE)?;
     let mut line = line.query((queue, key, now.as_micros()))?;
     while limits
@@ -56,16 +73,15 @@ fn next_jobs(
         .is_none_or(|max| limits.len() < usize::from(*max))
         && let Some(job) = line.next()?
     {
-        let (id, max, due_at_us, is_due): (_, _, i64, bool) = job.try_into()?;
+        let (id, max, due_at_us, is_due): (_, _, _, bool) = job.try_into()?;
         if !is_due {
-            let mut request = connection.prepare_cached(REQUEST)?;
-            request.execute((queue, key, due_at_us))?;
+            front.next_due_at_us = Some(due_at_us);
             break;
         }
         limits.push(max);
-        next.push(id);
+        front.due.push(id);
     }
-    Ok(next)
+    Ok(front)
 }
 
 /// Admits the jobs of the key that this job has, if it has one.
@@ -82,25 +98,30 @@ pub(super) fn admit_key_of(
     Ok(())
 }
 
-/// Returns the keys of up to `limit` requests that are due.
-pub(super) fn due_requests(
+/// Finds up to `limit` keys for a sweep: those whose requests are due, and those that have a due job beside a free place.
+///
+/// The latter are left by release 0.2, which ends a job without admitting the next. A trigger could report them, but would slow down all
+/// jobs by 7 %. So each sweep checks the lines after `cursor`, and returns where the next one goes on.
+pub(super) fn keys_to_sweep(
     connection: &Connection,
     now: Timestamp,
+    mut cursor: Key,
     limit: u32,
-) -> Result<Vec<Key>, StoreError> {
-    let mut due = connection.prepare_cached(DUE_REQUESTS)?;
-    let keys = due.query_map((now.as_micros(), limit), |row| Key::try_from(row))?;
-    Ok(keys.collect::<Result<_, _>>()?)
-}
-
-pub(super) fn sweep(
-    connection: &Connection,
-    now: Timestamp,
-    limit: u32,
-) -> Result<u64, StoreError> {
-    let keys = due_requests(connection, now, limit)?;
-    for (queue, key) in &keys {
-        admit(connection, now, queue, key)?;
+) -> Result<(BTreeSet<Key>, Key), StoreError> {
+    let mut requests = connection.prepare_cached(DUE_REQUESTS)?;
+    let keys = requests.query_map((now.as_micros(), limit), |row| Key::try_from(row))?;
+    let mut keys: BTreeSet<Key> = keys.collect::<Result<_, _>>()?;
+    let mut next_key = connection.prepare_cached(NEXT_KEY)?;
+    for _ in 0..LINES_PER_SWEEP.min(limit as usize - keys.len()) {
+        let next = next_key.query_row(cursor, |row| Key::try_from(row));
+        let Some((queue, key)) = next.optional()? else {
+            return Ok((keys, Key::default()));
+        };
+        let is_stranded = !front(connection, now, &queue, &key)?.due.is_empty();
+        cursor = (queue, key);
+        if is_stranded {
+            keys.insert(cursor.clone());
+        }
     }
-    Ok(keys.len() as u64)
+    Ok((keys, cursor))
 }

@@ -127,7 +127,10 @@ async fn enqueue_unless_retry(
 
 /// Admits jobs that were enqueued in the transaction of an idempotency key, so that they need not wait for the next regular sweep.
 pub(super) async fn sweep(api: &JobsApi) {
-    if let Err(error) = api.jobs.job_store().sweep(MAX_PAGE).await {
+    // SQLite has admitted them already.
+    if let Backend::Postgres(_) = api.host.store.backend()
+        && let Err(error) = api.jobs.job_store().sweep(MAX_PAGE).await
+    {
         tracing::warn!(%error, "cannot admit new jobs; the next sweep will do it");
     }
 }
