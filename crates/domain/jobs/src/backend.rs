@@ -31,7 +31,7 @@ pub use queue::{
     Batch, Claim, CompletionReport, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Throttled,
     Verdict,
 };
-pub use sqlite::cancel_offline;
+pub use sqlite::{admit_offline, cancel_offline};
 
 /// Tables of this crate. They require those of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -67,6 +67,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "rates",
             sql: include_str!("../migrations/sqlite/0006_rates.sql"),
         },
+        Migration {
+            version: 7,
+            name: "lost_keys",
+            sql: include_str!("../migrations/sqlite/0007_lost_keys.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -98,6 +103,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 6,
             name: "rates",
             sql: include_str!("../migrations/postgres/0006_rates.sql"),
+        },
+        Migration {
+            version: 7,
+            name: "lost_keys",
+            sql: include_str!("../migrations/postgres/0007_lost_keys.sql"),
         },
     ],
 };

@@ -119,9 +119,27 @@ BEGIN
     )
     SELECT coalesce(sum(n), 0), array_agg(queue), array_agg(key) INTO requests, queues, keys
     FROM (SELECT queue, key, count(*) AS n FROM taken GROUP BY queue, key) AS by_key;
-    IF requests > 0 THEN
-        PERFORM stanchion_jobs.admit(queues, keys);
+    IF requests = 0 THEN
+        RETURN 0;
     END IF;
+    IF current_setting('transaction_isolation') <> 'read committed' THEN
+        RAISE feature_not_supported USING MESSAGE =
+            'jobs with a concurrency key cannot run: set default_transaction_isolation to "read committed" for this role';
+    END IF;
+    -- An application has enqueued many jobs with one key. Its other requests would keep the next sweeps from other keys.
+    IF requests > cardinality(keys) THEN
+        DELETE FROM stanchion_jobs.admission_requests
+        WHERE ctid = ANY (ARRAY(
+            SELECT other.ctid
+            FROM unnest(queues, keys) AS k (queue, key)
+            CROSS JOIN LATERAL (
+                SELECT r.ctid FROM stanchion_jobs.admission_requests AS r WHERE r.queue = k.queue AND r.key = k.key
+                FOR UPDATE SKIP LOCKED
+            ) AS other
+            LIMIT 100000
+        ));
+    END IF;
+    PERFORM stanchion_jobs.admit(queues, keys);
     RETURN requests;
 END
 $$;
@@ -237,7 +255,7 @@ BEGIN
     due := greatest(created, run_at, created + delay_seconds * interval '1 second');
     INSERT INTO stanchion_jobs.jobs (
         id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us, backoff_cap_us, jitter,
-        traceparent, unique_key, unique_scope, producer, created_at, run_at, concurrency_key, concurrency_max, concurrency_since
+        traceparent, unique_key, unique_scope, producer, created_at, run_at, concurrency_key, concurrency_max, concurrency_since, renewed_at
     ) VALUES (
         id, queue, kind, coalesce(priority, 4), 'waiting', args_text, sha256(uuid_send(id)), coalesce(max_attempts, 10),
         coalesce(max_lost_leases, 5), coalesce(timeout_seconds, 300) * 1000000, base_ms * 1000, cap_ms * 1000, coalesce(jitter, 'full'),
@@ -247,7 +265,9 @@ BEGIN
         -- `current_user` is the owner of this function. The setting is the role of a `SET ROLE`.
         'role:' || coalesce(nullif(current_setting('role'), 'none'), session_user),
         created, CASE WHEN concurrency_key IS NULL THEN due ELSE '3000-01-01Z' END, concurrency_key,
-        CASE WHEN concurrency_key IS NOT NULL THEN coalesce(concurrency_max, 1) END, CASE WHEN concurrency_key IS NOT NULL THEN due END
+        CASE WHEN concurrency_key IS NOT NULL THEN coalesce(concurrency_max, 1) END, CASE WHEN concurrency_key IS NOT NULL THEN due END,
+        -- See `0007_lost_keys.sql`.
+        CASE WHEN concurrency_key IS NOT NULL THEN due END
     );
     IF concurrency_key IS NOT NULL THEN
         INSERT INTO stanchion_jobs.admission_requests (queue, key) VALUES (queue, concurrency_key);

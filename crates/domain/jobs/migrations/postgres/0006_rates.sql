@@ -26,11 +26,19 @@ BEGIN
 END
 $$;
 
--- Takes a token from a bucket that was locked at this time, and returns whether there was one.
-CREATE FUNCTION stanchion_jobs.take_token(queue_name text, at_us bigint) RETURNS boolean LANGUAGE plpgsql VOLATILE AS $$
+-- Counts a job that a claim picks from the nth of its queues with a rate, and returns whether there are enough tokens. A window function
+-- would have to lock all candidates before it could count them. The count is a setting that ends with the transaction.
+CREATE FUNCTION stanchion_jobs.count_token(n bigint, tokens bigint) RETURNS boolean LANGUAGE sql VOLATILE AS $$
+    SELECT set_config(
+        'stanchion.tokens_' || n, (coalesce(nullif(current_setting('stanchion.tokens_' || n, true), '')::bigint, 0) + 1)::text, true
+    )::bigint <= tokens
+$$;
+
+-- Takes tokens from a bucket that was locked at this time. Beside an old snapshot, each version of the row slows down all later claims,
+-- so a claim pays for all its jobs at once.
+CREATE FUNCTION stanchion_jobs.spend_tokens(queue_name text, at_us bigint, jobs bigint) RETURNS boolean LANGUAGE plpgsql VOLATILE AS $$
 BEGIN
-    UPDATE stanchion_jobs.rates SET full_at_us = greatest(full_at_us, at_us) + interval_us
-    WHERE queue = queue_name AND greatest(full_at_us, at_us) + interval_us <= at_us + burst * interval_us;
+    UPDATE stanchion_jobs.rates SET full_at_us = greatest(full_at_us, at_us) + jobs * interval_us WHERE queue = queue_name AND jobs > 0;
     RETURN FOUND;
 END
 $$;

@@ -9,6 +9,7 @@ mod settle;
 #[cfg(test)]
 mod tests;
 
+pub use admission::admit_offline;
 pub use settle::cancel as cancel_offline;
 
 use std::sync::Arc;

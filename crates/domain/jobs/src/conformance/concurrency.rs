@@ -200,6 +200,31 @@ pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) 
     assert_eq!(depth().await.blocking_age, Duration::ZERO);
 }
 
+pub(super) async fn a_stuck_key_is_found_among_more_keys_than_are_counted(subject: Subject) {
+    let keys = ["z", "z", "a", "b", "c"];
+    subject
+        .enqueue(keys.map(|key| subject.keyed(key, 1)).to_vec())
+        .await;
+    subject.wait_past(subject.now().await).await;
+    let depth = subject.backend.depth(2).await.expect("a result").remove(0);
+    assert!(depth.blocking_age > Duration::ZERO);
+}
+
+pub(super) async fn many_requests_for_one_key_do_not_delay_another(subject: Subject) {
+    let mut tx = subject.store.begin().await.expect("begun");
+    for key in ["a"; 20].into_iter().chain(["b"]) {
+        let enqueued = subject
+            .backend
+            .enqueue_in(&mut tx, vec![subject.keyed(key, 1)]);
+        enqueued.await.expect("enqueued");
+    }
+    tx.commit().await.expect("committed");
+    for _ in 0..2 {
+        subject.backend.sweep(3).await.expect("a result");
+    }
+    assert_eq!(subject.claim(9, LONG).await.len(), 2);
+}
+
 /// Each server enqueues, sweeps, claims and completes the jobs of one key, several times at once.
 pub(super) async fn racing_servers_keep_the_limit_and_leave_no_job_blocked(subject: Subject) {
     const ROUNDS: u32 = 25;

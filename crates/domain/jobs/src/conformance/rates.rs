@@ -72,6 +72,16 @@ pub(super) async fn retries_and_suspects_pay_too(subject: Subject) {
     subject.suspected(LONG).await;
 }
 
+pub(super) async fn a_job_that_is_set_aside_pays_only_when_it_is_claimed(subject: Subject) {
+    subject.enqueue_one("same").await;
+    subject.crash_next().await;
+    subject.suspected(LONG).await;
+    subject.put_rate(rate(1, DAY, 1)).await;
+    let id = subject.enqueue_one("same").await;
+    assert_eq!(subject.claim(9, LONG).await, []);
+    assert_eq!(subject.suspected(LONG).await.fence.job, id);
+}
+
 pub(super) async fn a_rate_covers_all_priorities_and_no_other_queue(subject: Subject) {
     subject.put_rate(rate(1, DAY, 3)).await;
     let lanes = [

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use stanchion_jobs::backend::admit_offline;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::{Concurrency, MIGRATIONS};
+use stanchion_jobs::{Concurrency, MIGRATIONS, RunAt};
 use stanchion_store::Migrations;
 use stanchion_testkit::Postgres;
 
 use crate::databases;
 use crate::worker::alone::{claim, holder};
-use crate::worker::bench::{enqueue_with, queue};
+use crate::worker::bench::{enqueue_with, queue, row};
 
 /// Ends the first of two jobs with `delete`, which knows nothing of keys.
 async fn assert_admits_the_successor(subject: Subject, delete: impl AsyncFnOnce()) {
@@ -17,7 +18,7 @@ async fn assert_admits_the_successor(subject: Subject, delete: impl AsyncFnOnce(
     for what in ["first", "second"] {
         ids.push(
             enqueue_with(&subject, what, |job| {
-                job.concurrency = Concurrency::new("a", 1).ok()
+                job.concurrency = Concurrency::new("a", 1).ok();
             })
             .await,
         );
@@ -69,9 +70,9 @@ async fn a_job_that_an_old_server_ends_frees_its_place_on_sqlite() {
 async fn a_job_that_an_old_server_ends_frees_its_place_on_postgres() {
     let (subject, database) = databases::postgres().await;
     let delete = async || {
-        _ = database
+        database
             .psql("DELETE FROM stanchion_jobs.jobs WHERE state = 'running'")
-            .await
+            .await;
     };
     assert_admits_the_successor(subject, delete).await;
 }
@@ -113,4 +114,77 @@ async fn the_migration_keeps_the_grants_on_enqueue_and_what_depends_on_it() {
         .psql("SELECT count(*) FROM stanchion_jobs.jobs WHERE starts_with(producer, 'role:Shop')")
         .await;
     assert_eq!(jobs.trim(), "3");
+}
+
+/// Enqueues two jobs of one key and a delayed one. `restore` drops their keys and repeats the last migration.
+async fn assert_become_plain_jobs(subject: Subject, restore: impl AsyncFnOnce()) {
+    for run_at in [
+        RunAt::Now,
+        RunAt::Now,
+        RunAt::After(Duration::from_hours(1)),
+    ] {
+        enqueue_with(&subject, "copy", |job| {
+            job.run_at = run_at;
+            job.concurrency = Concurrency::new("a", 1).ok();
+        })
+        .await;
+    }
+    restore().await;
+    let depth = subject.backend.depth(9).await.unwrap().remove(0);
+    assert_eq!((depth.backlog, depth.scheduled), (2, 1));
+}
+
+#[tokio::test]
+async fn jobs_whose_keys_an_old_restore_has_dropped_run_in_time_on_sqlite() {
+    let (subject, file) = databases::sqlite().await;
+    let restore = async || {
+        file.execute(
+            "UPDATE stanchion_jobs_jobs SET concurrency_key = NULL, concurrency_since_us = NULL",
+        );
+        file.execute(MIGRATIONS.sqlite[6].sql);
+    };
+    assert_become_plain_jobs(subject, restore).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn jobs_whose_keys_an_old_restore_has_dropped_run_in_time_on_postgres() {
+    let (subject, database) = databases::postgres().await;
+    let restore = async || {
+        let migration = MIGRATIONS.postgres[6].sql;
+        database.psql(&format!("UPDATE stanchion_jobs.jobs SET concurrency_key = NULL, concurrency_since = NULL; {migration}")).await;
+    };
+    assert_become_plain_jobs(subject, restore).await;
+}
+
+#[tokio::test]
+async fn a_line_that_an_old_server_has_left_is_admitted_in_a_backup() {
+    let (subject, file) = databases::sqlite().await;
+    let mut ids = Vec::new();
+    for what in ["first", "second"] {
+        ids.push(
+            enqueue_with(&subject, what, |job| {
+                job.concurrency = Concurrency::new("a", 1).ok();
+            })
+            .await,
+        );
+    }
+    file.execute("DELETE FROM stanchion_jobs_jobs WHERE run_at_us = concurrency_since_us");
+    admit_offline(&file.connect(), subject.backend.now().await.unwrap()).unwrap();
+    assert!(!row(&subject, ids[1]).await.blocked);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_sweep_says_if_the_isolation_level_prevents_admission() {
+    let (_, database) = databases::postgres().await;
+    let name = database.name();
+    let setup = format!(
+        "ALTER DATABASE {name} SET default_transaction_isolation = 'repeatable read';
+        SELECT stanchion_jobs.enqueue('a', 'b', concurrency_key => 'c')"
+    );
+    database.psql(&setup).await;
+    let job_store = stanchion_jobs::open(&databases::open(database.url()).await);
+    let error = job_store.sweep(9).await.unwrap_err().to_string();
+    assert!(error.contains("default_transaction_isolation"), "{error}");
 }

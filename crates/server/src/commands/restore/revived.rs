@@ -4,7 +4,8 @@ use clap::ValueEnum;
 use rusqlite::Connection;
 use serde::Serialize;
 use stanchion_guard::{Action, Entry, Origin};
-use stanchion_jobs::{Job as _, JobId, backend::cancel_offline};
+use stanchion_jobs::backend::{admit_offline, cancel_offline};
+use stanchion_jobs::{Job as _, JobId};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_shop::images::RenderImage;
 use stanchion_store::StoreError;
@@ -99,6 +100,7 @@ pub(super) fn list_and_end(
             End::Actions => _ = file.execute(CANCEL_ACTIONS, [AUTHOR])?,
         }
     }
+    admit_offline(file, now)?;
     Ok(all)
 }
 

@@ -1,7 +1,7 @@
 -- Claims due jobs. Each queue has two indexes: returned jobs, which are read from the start, and waiting jobs, which are read from a
 -- cursor. The entries before the cursor are dead, and PostgreSQL cannot remove them while an old snapshot is open.
 -- Jobs with a suspected input are set aside and not claimed. The lease starts when it is granted, because the claim may have waited.
--- In a queue with a rate, each picked job takes a token. The result has the content of those buckets before the claim.
+-- In a queue with a rate, each claimed job takes a token. The result has the content of those buckets before the claim.
 -- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
 -- Unless $11 is NULL, the claim gives way to due suspects, and to parked jobs of the kinds in $11. Subqueries hide these values from the
 -- planner, which would otherwise prefer to plan each call.
@@ -16,8 +16,9 @@ WITH turn AS MATERIALIZED (
         )
     ) AS gives_way
 ), rated AS MATERIALIZED (
-    SELECT r.queue::text, bucket.*
-    FROM (SELECT queue FROM stanchion_jobs.rates WHERE queue = ANY ((SELECT $1::text[])::text[]) ORDER BY queue) AS r
+    SELECT r.queue, r.n, bucket.*, bucket.credit_us / bucket.interval_us AS tokens
+    FROM unnest(ARRAY(SELECT queue::text FROM stanchion_jobs.rates WHERE queue = ANY ((SELECT $1::text[])::text[]) ORDER BY queue))
+        WITH ORDINALITY AS r (queue, n)
     CROSS JOIN LATERAL stanchion_jobs.lock_rate(r.queue) AS bucket
     WHERE bucket.credit_us IS NOT NULL
 ), buckets AS MATERIALIZED (
@@ -54,9 +55,9 @@ WITH turn AS MATERIALIZED (
             LIMIT q.jobs
             FOR UPDATE SKIP LOCKED
         ) AS ready
-        LIMIT least(q.jobs, (SELECT r.credit_us / r.interval_us FROM rated AS r WHERE r.queue = q.queue))
+        LIMIT least(q.jobs, (SELECT r.tokens FROM rated AS r WHERE r.queue = q.queue))
     ) AS p
-    WHERE coalesce((SELECT stanchion_jobs.take_token(r.queue, r.at_us) FROM rated AS r WHERE r.queue = p.queue), true)
+    WHERE coalesce((SELECT stanchion_jobs.count_token(r.n, r.tokens) FROM rated AS r WHERE r.queue = p.queue), true)
     -- Quotas are filled in their order, and the scan stops at the limit.
     LIMIT least($10::bigint, (SELECT room FROM allowed))
 ), set_aside AS (
@@ -77,6 +78,9 @@ WITH turn AS MATERIALIZED (
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING claimed AS c
     WHERE c.unique_scope = 0 AND u.key = ANY (ARRAY[c.unique_key::bytea]) AND u.job IS NOT DISTINCT FROM c.id
+), paid AS MATERIALIZED (
+    SELECT count(stanchion_jobs.spend_tokens(r.queue, r.at_us, (SELECT count(*) FROM claimed AS c WHERE c.queue = r.queue)))
+    FROM rated AS r
 )
 SELECT id, attempt, queue, kind, priority, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, failures, lost_leases, 0 AS crashes, traceparent, published_at, created_at, run_at, waiting_since,
@@ -84,5 +88,6 @@ SELECT id, attempt, queue, kind, priority, args, input, max_attempts, max_lost_l
     intervals_us
 FROM (SELECT coalesce(bool_or(suspected), false) OR (SELECT room IS NOT NULL FROM allowed) AS has_suspected FROM picked) AS found
 CROSS JOIN buckets
+CROSS JOIN paid
 LEFT JOIN claimed ON true
 ORDER BY priority, run_at, id

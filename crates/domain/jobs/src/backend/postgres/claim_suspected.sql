@@ -23,8 +23,9 @@ WITH rated AS MATERIALIZED (
     SELECT id, queue, stanchion_jobs.room($2, group_limit) > 0 AS fits
     FROM (SELECT id, queue, group_limit FROM picked ORDER BY priority, run_at, id LIMIT 1) AS first
 ), paid AS MATERIALIZED (
-    SELECT id FROM chosen AS f
-    WHERE coalesce((SELECT stanchion_jobs.take_token(r.queue, r.at_us) FROM rated AS r WHERE r.queue = f.queue AND f.fits), f.fits)
+    SELECT id, (SELECT stanchion_jobs.spend_tokens(r.queue, r.at_us, 1) FROM rated AS r WHERE r.queue = f.queue)
+    FROM chosen AS f
+    WHERE f.fits
 ), reserved AS (
     UPDATE stanchion_jobs.jobs AS j
     SET reserved_worker = $2, reserved_until = least(

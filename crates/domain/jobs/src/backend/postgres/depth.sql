@@ -125,6 +125,25 @@ CROSS JOIN LATERAL (
 ) AS first
 GROUP BY q.queue, holder.priority
 UNION ALL
+-- The same for the oldest blocked jobs, because a queue can have more jobs with a place than we read above.
+SELECT 'blocking', q.queue, holder.priority, 0,
+    (extract(epoch FROM statement_timestamp() - min(greatest(holder.since, oldest.since))) * 1000000)::bigint, NULL, statement_timestamp()
+FROM queues AS q
+CROSS JOIN LATERAL (
+    SELECT j.concurrency_key, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
+    WHERE j.run_at = '3000-01-01Z' AND j.priority >= 0 AND j.queue = q.queue AND j.priority = q.priority
+        AND j.concurrency_since <= statement_timestamp()
+    ORDER BY j.concurrency_since
+    LIMIT least($1, 1000)
+) AS oldest
+CROSS JOIN LATERAL (
+    SELECT j.priority, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
+    WHERE j.queue = q.queue AND j.concurrency_key = oldest.concurrency_key AND j.run_at <> '3000-01-01Z'
+    ORDER BY j.concurrency_since
+    LIMIT 1
+) AS holder
+GROUP BY q.queue, holder.priority
+UNION ALL
 SELECT 'retrying', q.queue, q.priority, (
     SELECT count(*) FROM (
         SELECT FROM stanchion_jobs.jobs AS j

@@ -11,6 +11,7 @@ use crate::model::JobId;
 pub(super) const PLACES: &str = include_str!("places.sql");
 pub(super) const LINE: &str = include_str!("line.sql");
 pub(super) const NEXT_KEY: &str = include_str!("next_key.sql");
+const STRANDED: &str = include_str!("stranded.sql");
 pub(super) const ADMIT: &str =
     "UPDATE stanchion_jobs_jobs SET run_at_us = ?2, concurrency_since_us = ?2 WHERE id = ?1";
 pub(super) const KEY: &str = "SELECT queue, concurrency_key FROM stanchion_jobs_jobs WHERE id = ?1 AND concurrency_key IS NOT NULL";
@@ -93,6 +94,21 @@ pub(super) fn admit_key_of(
     let mut key = connection.prepare_cached(KEY)?;
     let key = key.query_row([id.0.as_bytes()], |row| Key::try_from(row));
     if let Some((queue, key)) = key.optional()? {
+        admit(connection, now, &queue, &key)?;
+    }
+    Ok(())
+}
+
+/// Admits the first jobs of all lines in which no job has a place, in a SQLite file that no store has opened.
+///
+/// Call it before the file's rows are copied to PostgreSQL. Release 0.2 can have left such lines, and only SQLite's sweep looks for them.
+///
+/// # Errors
+/// Errors of the database.
+pub fn admit_offline(connection: &Connection, now: Timestamp) -> Result<(), StoreError> {
+    let mut stranded = connection.prepare(STRANDED)?;
+    let keys = stranded.query_map([], |row| Key::try_from(row))?;
+    for (queue, key) in keys.collect::<Result<Vec<_>, _>>()? {
         admit(connection, now, &queue, &key)?;
     }
     Ok(())

@@ -83,6 +83,23 @@ CROSS JOIN stanchion_jobs_jobs AS holder ON holder.id IN (
 )
 GROUP BY holder.queue, holder.priority
 UNION ALL
+-- The same for the oldest blocked jobs, because a queue can have more jobs with a place than we read above.
+SELECT 'blocking', holder.queue, holder.priority, 0, :now - min(max(holder.concurrency_since_us, oldest.concurrency_since_us))
+FROM lanes AS l
+CROSS JOIN stanchion_jobs_jobs AS oldest ON oldest.id IN (
+    SELECT j.id FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
+    WHERE j.run_at_us = 32503680000000000 AND j.queue = l.queue AND j.priority = l.priority AND j.concurrency_since_us <= :now
+    ORDER BY j.concurrency_since_us
+    LIMIT min(:count_to, 1000)
+)
+CROSS JOIN stanchion_jobs_jobs AS holder ON holder.id = (
+    SELECT j.id FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_places
+    WHERE j.queue = oldest.queue AND j.concurrency_key = oldest.concurrency_key AND j.run_at_us <> 32503680000000000
+    ORDER BY j.concurrency_since_us
+    LIMIT 1
+)
+GROUP BY holder.queue, holder.priority
+UNION ALL
 SELECT CASE WHEN run_at_us <= :now THEN 'ready' WHEN run_at_us = 32503680000000000 THEN 'blocked' ELSE 'scheduled' END AS state,
     queue, priority, count(*),
     :now - min(max(run_at_us, coalesce(CAST(unixepoch(attempts ->> '$[#-1].ended_at', 'subsec') * 1000000 AS INTEGER), 0)))

@@ -35,7 +35,7 @@ async fn fill(subject: &Subject) -> (Vec<JobId>, JobId) {
     for what in ["admitted", "blocked"] {
         ids.push(
             enqueue_with(subject, what, |job| {
-                job.concurrency = Concurrency::new("a", 1).ok()
+                job.concurrency = Concurrency::new("a", 1).ok();
             })
             .await,
         );

@@ -84,7 +84,8 @@ pub(crate) async fn put_queue_rate(
         let message = format!("at most {MAX_RATES} queues can have a rate; delete one first");
         return Err(Problem::invalid("/rate", message));
     }
-    tracing::info!(%queue, ?rate, by = caller.key(), "set the rate of a queue");
+    let per_second = rate.per_second();
+    tracing::info!(%queue, per_second, burst = rate.burst(), by = caller.key(), "set the rate of a queue");
     Ok(Json(input))
 }
 
