@@ -97,7 +97,7 @@ pub enum Invalid {
     #[error("a rate must have 1 to {MAX_RATE_TOKENS} tokens")]
     RateTokens,
     /// The period of a rate is out of bounds.
-    #[error("the period of a rate must be a whole number of seconds from 1 to 86400")]
+    #[error("the period of a rate must be an integer number of seconds from 1 to 86400")]
     RatePeriod,
     /// The burst of a rate is out of bounds.
     #[error("the burst must be from 1 to {MAX_RATE_TOKENS}")]

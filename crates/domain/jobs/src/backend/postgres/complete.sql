@@ -26,7 +26,8 @@ WITH held AS MATERIALIZED (
     )
     SELECT id, queue, kind, priority, 'completed', args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
         backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent, unique_key,
-        unique_scope, worker, created_at, run_at, started_at, clock_timestamp(), attempts, producer, result, concurrency_key, concurrency_max
+        unique_scope, worker, created_at, run_at, started_at, clock_timestamp(), attempts, producer, result,
+        concurrency_key, concurrency_max
     FROM ended
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING ended AS e

@@ -11,7 +11,8 @@ WITH given AS (
         :concurrency_key::text[], :concurrency_max::integer[]
     ) WITH ORDINALITY AS g (
         id, queue, kind, priority, args, input, run_at, delay_us, max_attempts, max_lost_leases, timeout_us,
-        backoff_base_us, backoff_cap_us, jitter, traceparent, unique_key, unique_scope, published_at, producer, concurrency_key, concurrency_max, n
+        backoff_base_us, backoff_cap_us, jitter, traceparent, unique_key, unique_scope, published_at, producer,
+        concurrency_key, concurrency_max, n
     )
 ), taken AS ( --? unique
     INSERT INTO stanchion_jobs.uniques (key, job) --? unique

@@ -19,7 +19,8 @@ const REQUEST: &str =
     "INSERT INTO stanchion_jobs_admission_requests (queue, key, due_at_us) VALUES (?1, ?2, ?3)";
 pub(super) const DELETE_REQUESTS: &str =
     "DELETE FROM stanchion_jobs_admission_requests WHERE queue = ?1 AND key = ?2";
-pub(super) const DUE_REQUESTS: &str = "SELECT queue, key FROM stanchion_jobs_admission_requests WHERE due_at_us <= ?1 ORDER BY due_at_us LIMIT ?2";
+pub(super) const DUE_REQUESTS: &str = "SELECT queue, key FROM stanchion_jobs_admission_requests
+    WHERE due_at_us <= ?1 ORDER BY due_at_us LIMIT ?2";
 
 /// Number of lines that one sweep checks, which takes a few milliseconds.
 const LINES_PER_SWEEP: usize = 250;

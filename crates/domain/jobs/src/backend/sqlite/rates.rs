@@ -12,7 +12,8 @@ const PUT: &str = include_str!("put_rate.sql");
 const DELETE: &str = "DELETE FROM stanchion_jobs_rates WHERE queue = ?1";
 const LIST: &str =
     "SELECT queue, tokens, period_us, burst FROM stanchion_jobs_rates ORDER BY queue";
-pub(super) const BUCKET: &str = "SELECT burst * interval_us - max(full_at_us - ?2, 0), interval_us FROM stanchion_jobs_rates WHERE queue = ?1";
+pub(super) const BUCKET: &str = "SELECT burst * interval_us - max(full_at_us - ?2, 0), interval_us
+    FROM stanchion_jobs_rates WHERE queue = ?1";
 pub(super) const STORE: &str =
     "UPDATE stanchion_jobs_rates SET full_at_us = ?2 + burst * interval_us - ?3 WHERE queue = ?1";
 

@@ -18,8 +18,9 @@ use crate::error::corrupt;
 use crate::model::{Attempt, Fence, JobId, Kind, QueueName, Reason, Settlement};
 use crate::states::{Event, State};
 
-pub(super) const VALID: &str = "SELECT input, alone, cancel_requested, unique_key, unique_scope, started_at_us IS NOT NULL, queue, concurrency_key
-    FROM stanchion_jobs_jobs WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
+pub(super) const VALID: &str =
+    "SELECT input, alone, cancel_requested, unique_key, unique_scope, started_at_us IS NOT NULL,
+    queue, concurrency_key FROM stanchion_jobs_jobs WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
 pub(super) const END_JOB: &str = include_str!("end_job.sql");
 pub(super) const DELETE_JOB: &str = "DELETE FROM stanchion_jobs_jobs WHERE id = ?1";
 pub(super) const REQUEUE: &str = include_str!("requeue.sql");
