@@ -278,7 +278,7 @@ fn plain_letters(c: char) -> Option<&'static str> {
         'ן' => "נ",
         'ף' => "פ",
         'ץ' => "צ",
-        'ʼ' => "'",
+        'ʼ' | '′' => "'",
         // Arabic alef maksura and teh marbuta, Persian yeh and kaf.
         '\u{649}' | '\u{6CC}' => "\u{64A}",
         '\u{6A9}' => "\u{643}",
@@ -324,6 +324,17 @@ mod tests {
     #[test]
     fn scripts_without_spaces_have_one_word_per_character() {
         assert_eq!(all("東京tower2"), ["東", "京", "tower2"]);
+    }
+
+    /// Random text rarely has the one character that Unicode decomposes into a sign that we replace, such as `⁗` into four primes.
+    #[test]
+    fn no_character_changes_when_it_is_folded_again() {
+        let changes = |c: &char| {
+            let once = fold(&c.to_string());
+            fold(&once) != once
+        };
+        let changing: String = ('\0'..='\u{1FFFF}').filter(changes).collect();
+        assert_eq!(changing, "");
     }
 
     proptest! {
