@@ -47,6 +47,13 @@ export function getRelated(id: string) {
   return cached([tags.lists, tags.stock], (options) => stanchion.listRelatedProducts(id, { ...options, limit: 4, maxRetries: 0 }));
 }
 
+/** The date is not cached, because no event reports that it has passed. */
+export async function getRestockDate(sku: string) {
+  const { items } = await stanchion.getAvailability({ sku: [sku], maxRetries: 0, timeoutMs: 1000 });
+  const time = items[0]?.restock_expected_at;
+  return time ? new Date(time) : undefined;
+}
+
 /** Unlike the route for one category, a search also returns its ancestors. */
 export const getCategory = cache(async (slug: string) => (await search({ category: [slug], limit: 1 })).category ?? notFound());
 

@@ -1,5 +1,7 @@
 export const SHOP_NAME = "Corner Shop";
 export const LOCALE = "en-US";
+/** The time zone in which dates are shown. */
+export const TIME_ZONE = "UTC";
 /** The category whose products open the home page. */
 export const FEATURED_CATEGORY = "sale";
 /** The most categories that the header shows. Choose them with their `position` and `in_menu`. */

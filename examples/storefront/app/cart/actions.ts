@@ -14,7 +14,7 @@ const WEBHOOK_MARGIN_MS = 10 * 60 * 1000;
 async function replaceLines(lines: Line[]) {
   if (!lines.every(isValidLine)) return `You can order up to ${MAX_QUANTITY} of each item.`;
   if (!fitsInCookie(lines)) return "Your cart is full.";
-  // The old cart must no longer be payable. The provider's webhook then releases its units.
+  // The old cart must no longer be payable. The provider's webhook then expires its reservation.
   const { openSession } = await readCart();
   if (openSession) await closeSession(openSession.id, "expired");
   await saveCart(lines);
@@ -55,6 +55,7 @@ export async function checkOut() {
     const short = lines.filter((line) => error.lines.some(({ sku }) => sku === line.sku));
     return refuse(cart.lines, `Sorry, we don’t have enough of: ${short.map((line) => line.name).join("; ")}.`);
   }
+  // A repeated request returns the reservation as it is now, which may be paid for, expired or refunded.
   if (reservation.state !== "held") return refuse(cart.lines, "That checkout has already ended. Check out again to place a new order.");
 
   const session = createSession({

@@ -246,6 +246,8 @@ async function competeForLastUnit(first) {
   await winner.audit();
   paidOrderUrl = `${shopUrl}/orders/${id}`;
   for (const status of ["paid", "expired"]) assert.equal(await reportPayment(status, order, { id }), 204);
+  // Not even the order's own ETag lets an expired session cancel it.
+  assert.equal(await reportPayment("expired", await admin.getReservation(order.id)), 204);
   const { on_hand, held, confirmed } = await admin.getStock("TEAPOT-1");
   assert.deepEqual({ on_hand, held, confirmed }, { on_hand: 1, held: 0, confirmed: 1 });
   await winner.finds("/products/morning-teapot", ".availability", "Sold out");
@@ -270,6 +272,8 @@ async function submitTwiceWithoutJavaScript() {
   await shopper.add("harbor-mug");
   const twin = await Shopper.arrive({ javaScriptEnabled: false, storageState: await shopper.page.context().storageState() });
   await twin.page.goto("/cart");
+  const staleTab = await Shopper.arrive({ javaScriptEnabled: false, storageState: await shopper.page.context().storageState() });
+  await staleTab.page.goto("/cart");
   const [hold] = await Promise.all([shopper.checkOut(), twin.checkOut()]);
   assert.equal(twin.page.url(), shopper.page.url());
 
@@ -279,12 +283,14 @@ async function submitTwiceWithoutJavaScript() {
   await shopper.sees(".total", "Total €23.00");
   await twin.press("Pay now");
   await twin.sees("h1", "Your cart");
-  assert.equal(await stateOf(hold), "released");
+  assert.equal(await stateOf(hold), "expired");
+  await staleTab.press("Check out");
+  await staleTab.sees("form [role=alert]", "That checkout has already ended. Check out again to place a new order.");
 
   const canceled = await shopper.checkOut();
   await shopper.press("Cancel payment");
   await shopper.sees("h1", "Your cart");
-  assert.equal(await stateOf(canceled), "released");
+  assert.equal(await stateOf(canceled), "expired");
 }
 
 async function reportPaymentsLate() {
@@ -302,6 +308,15 @@ async function reportPaymentsLate() {
     for (const delivery of ["first", "repeat"])
       assert.deepEqual([await reportPayment("paid", hold), await stateOf(hold)], [204, state], delivery);
   }
+}
+
+async function showRestockDate(shopper) {
+  const { sku } = (await admin.getProduct("harbor-mug")).variants.find((variant) => variant.availability === "sold_out");
+  const url = `/products/harbor-mug?sku=${sku}`;
+  await admin.updateStock(sku, { backorder_limit: 5, preorder: true }, { ifMatch: "*" });
+  await shopper.finds(url, ".availability", "On backorder");
+  await admin.updateStock(sku, { restock_expected_at: "2099-03-01T00:00:00Z" }, { ifMatch: "*" });
+  await shopper.finds(url, ".availability", "On backorder, expected on March 1, 2099");
 }
 
 // Connecting again revokes the running shop's API key. From then on, a page loads only for as long as its data is cached.
@@ -346,6 +361,7 @@ async function main() {
     competeForLastUnit,
     submitTwiceWithoutJavaScript,
     reportPaymentsLate,
+    showRestockDate,
     connectAgain,
   ];
   for (const step of steps) {

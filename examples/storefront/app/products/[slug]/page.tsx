@@ -7,8 +7,8 @@ import { JsonLd } from "@/components/json-ld";
 import { Photo } from "@/components/photo";
 import { Price } from "@/components/price";
 import { Shelf } from "@/components/product-grid";
-import { getProduct, getRelated } from "@/lib/catalog";
-import { productPath } from "@/lib/shop";
+import { getProduct, getRelated, getRestockDate } from "@/lib/catalog";
+import { LOCALE, productPath, TIME_ZONE } from "@/lib/shop";
 import { mediaUrl } from "@/lib/stanchion";
 import { structuredData } from "./structured-data";
 import { imagesOf, OptionPicker, selectVariant } from "./variants";
@@ -16,6 +16,7 @@ import { imagesOf, OptionPicker, selectVariant } from "./variants";
 type Props = PageProps<"/products/[slug]">;
 
 const AVAILABILITY = { in_stock: "In stock", low: "Only a few left", backorder: "On backorder", sold_out: "Sold out" };
+const DATE = new Intl.DateTimeFormat(LOCALE, { dateStyle: "long", timeZone: TIME_ZONE });
 
 export async function generateMetadata({ params }: Props): Promise<Metadata> {
   const product = await getProduct((await params).slug);
@@ -36,8 +37,9 @@ export default async function ProductPage({ params, searchParams }: Props) {
   const variant = selectVariant(product, sku);
   const [cover, ...images] = imagesOf(product, variant);
   const details = Object.entries({ ...product.attributes, ...variant.attributes, SKU: variant.sku });
-  // The product can be sold without recommendations.
+  // The product can be sold without recommendations or a restock date.
   const related = await getRelated(product.id).catch(console.error);
+  const restockDate = variant.availability === "backorder" && (await getRestockDate(variant.sku).catch(console.error));
 
   return (
     <>
@@ -58,6 +60,7 @@ export default async function ProductPage({ params, searchParams }: Props) {
           ))}
           <p role="status" className={`availability ${variant.availability}`}>
             {AVAILABILITY[variant.availability]}
+            {restockDate ? `, expected on ${DATE.format(restockDate)}` : null}
           </p>
           <ActionForm action={addToCart} key={variant.sku}>
             <input type="hidden" name="sku" value={variant.sku} />

@@ -1,5 +1,12 @@
 // Follows the handbook's guide "Take a payment". Each reservation has only one payment session, so a second event for it is a repeat.
-import { etagOf, InsufficientStockError, type Line, PreconditionFailedError, ReservationSettledError } from "stanchion-client";
+import {
+  etagOf,
+  InsufficientStockError,
+  type Line,
+  NotFoundError,
+  PreconditionFailedError,
+  ReservationSettledError,
+} from "stanchion-client";
 import { refund, type Session, verifyEvent } from "@/lib/payment-provider";
 import { stanchion } from "@/lib/stanchion";
 import { readWebhookBody } from "@/lib/webhook-body";
@@ -45,10 +52,10 @@ async function releaseAndRefund(session: Session, ifMatch: string) {
 
 async function onExpired({ metadata }: Session) {
   try {
-    // Without the ETag, this could cancel a paid order.
-    await stanchion.releaseReservation(metadata.reservationId, { ifMatch: metadata.etag });
+    // Unlike a release, this can never cancel an order. The ETag spares a hold that someone has extended since.
+    await stanchion.expireReservation(metadata.reservationId, { ifMatch: metadata.etag });
   } catch (error) {
-    if (!(error instanceof PreconditionFailedError || error instanceof ReservationSettledError)) throw error;
+    if (!(error instanceof PreconditionFailedError || error instanceof NotFoundError)) throw error;
   }
 }
 
