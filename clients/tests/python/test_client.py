@@ -13,7 +13,7 @@ import queue
 import socket
 import threading
 import uuid
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
 
@@ -211,6 +211,42 @@ def test_a_shipment_a_cancellation_and_a_return_happen_once_although_their_respo
     assert (line["fulfilled"], line["returned"], len(proxy.seen())) == (1, 1, 6)
     assert failure(api.ProblemError, client.return_reservation, id, returned).type == "more-than-shipped"
     assert direct.get_stock(sku)["available"] == 5
+
+
+def test_an_order_is_corrected_and_the_rest_of_the_stock_is_offered(connect, faults, stocked):
+    client, (_, sku) = connect(), stocked()
+    lossy = connect(faults("POST", "lose", "pass", "lose").url)
+    cart = client.create_reservation(cart_of(sku))
+    assert lossy.expire_reservation(cart["id"], if_match=etag_of(cart))["state"] == "expired"
+    client.confirm_reservation(cart["id"], if_match=etag_of(cart))
+    assert client.expire_reservation(cart["id"])["state"] == "confirmed"
+    client.fulfill_reservation(cart["id"])
+    assert lossy.unfulfill_reservation(cart["id"], cart_of(sku, 1))["lines"][0]["fulfilled"] == 1
+    assert failure(api.ProblemError, client.unfulfill_reservation, cart["id"], cart_of(sku)).type == "more-than-shipped"
+
+    # The count has already seen the delivery that is reported after it.
+    client.count_stock(json.dumps({"sku": sku, "on_hand": 7}))
+    yesterday = (datetime.now(UTC) - timedelta(days=1)).isoformat()
+    future = "2099-03-01T00:00:00Z"
+    assert client.adjust_stock(sku, {"delta": 3, "occurred_at": yesterday})["on_hand"] == 7
+    assert (
+        failure(api.ValidationError, client.adjust_stock, sku, {"delta": 3, "occurred_at": future}).errors[0]["pointer"] == "/occurred_at"
+    )
+
+    client.put_location("pickup", {"name": "Pickup", "priority": 1, "public": True})
+    client.transfer_stock(sku, {"from": "default", "to": "pickup", "quantity": 1})
+    for quantity, can_order in [(1, True), (2, False)]:
+        assert client.get_availability(sku=[sku], quantity=[quantity], location="pickup")["items"][0]["can_order"] == can_order
+
+    client.update_stock(sku, {"safety_stock": 2}, if_match="*")
+    assert client.get_stock(sku)["offerable"] == 4
+    failure(api.InsufficientStockError, client.create_reservation, cart_of(sku, 6))
+    client.create_reservation({**cart_of(sku, 6), "use_safety_stock": True})
+
+    client.update_stock(sku, {"safety_stock": None, "backorder_limit": 3, "preorder": True, "restock_expected_at": future}, if_match="*")
+    assert client.get_availability(sku=[sku])["items"][0]["restock_expected_at"].startswith("2099-03-01")
+    assert client.adjust_stock(sku, {"delta": 2, "location": "default"})["backorder_limit"] == 1
+    assert client.get_stock(sku)["offerable"] == 3
 
 
 @pytest.mark.parametrize("refusal", ["429", "401"])

@@ -178,6 +178,42 @@ test("a shipment, a cancellation and a return happen once although their respons
   assert.equal((await direct.getStock(sku)).available, 5);
 });
 
+test("an order is corrected, and the rest of the stock is offered", async () => {
+  const { sku, lines } = await stocked();
+  const { client: lossy } = await faulty("POST", "lose", "pass", "lose");
+  const cart = await direct.createReservation({ lines });
+  assert.equal((await lossy.expireReservation(cart.id, { ifMatch: etagOf(cart) })).state, "expired");
+  await direct.confirmReservation(cart.id, {}, { ifMatch: etagOf(cart) });
+  assert.equal((await direct.expireReservation(cart.id)).state, "confirmed");
+  await direct.fulfillReservation(cart.id);
+  assert.equal((await lossy.unfulfillReservation(cart.id, { lines: [{ sku, quantity: 1 }] })).lines[0].fulfilled, 1);
+  assert.equal((await failure(api.ProblemError, direct.unfulfillReservation(cart.id, { lines }))).type, "more-than-shipped");
+
+  // The count has already seen the delivery that is reported after it.
+  await direct.countStock(JSON.stringify({ sku, on_hand: 7 }));
+  const yesterday = new Date(Date.now() - 86_400_000).toISOString();
+  const future = "2099-03-01T00:00:00Z";
+  assert.equal((await direct.adjustStock(sku, { delta: 3, occurred_at: yesterday })).on_hand, 7);
+  const invalid = await failure(api.ValidationError, direct.adjustStock(sku, { delta: 3, occurred_at: future }));
+  assert.equal(invalid.errors[0].pointer, "/occurred_at");
+
+  await direct.putLocation("pickup", { name: "Pickup", priority: 1, public: true });
+  await direct.transferStock(sku, { from: "default", to: "pickup", quantity: 1 });
+  const canPickUp = async (units: number) =>
+    (await direct.getAvailability({ sku: [sku], quantity: [units], location: "pickup" })).items[0].can_order;
+  assert.deepEqual([await canPickUp(1), await canPickUp(2)], [true, false]);
+
+  await direct.updateStock(sku, { safety_stock: 2 }, { ifMatch: "*" });
+  assert.equal((await direct.getStock(sku)).offerable, 4);
+  await failure(api.InsufficientStockError, direct.createReservation({ lines: [{ sku, quantity: 6 }] }));
+  await direct.createReservation({ lines: [{ sku, quantity: 6 }], use_safety_stock: true });
+
+  await direct.updateStock(sku, { safety_stock: null, backorder_limit: 3, preorder: true, restock_expected_at: future }, { ifMatch: "*" });
+  assert.match((await direct.getAvailability({ sku: [sku] })).items[0].restock_expected_at ?? "", /^2099-03-01/);
+  assert.equal((await direct.adjustStock(sku, { delta: 2, location: "default" })).backorder_limit, 1);
+  assert.equal((await direct.getStock(sku)).offerable, 3);
+});
+
 test("a refusal after a lost response leaves the outcome unknown, and its key resolves it", async () => {
   for (const refusal of ["429", "401"]) {
     const { sku } = await stocked();
