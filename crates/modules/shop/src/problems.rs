@@ -397,7 +397,7 @@ fn from_stock(error: StockError) -> Problem {
                 .retry_after(1)
         }
         StockError::Reserved { current, until } => Problem::new(ShopProblem::STOCK_RESERVED)
-            .detail("release the reservations, or try again after they have expired")
+            .detail("expire the carts, or try again after `reserved_until`")
             .with("held", current.held())
             .with("sku", current.sku)
             .with("reserved_until", json!(until)),

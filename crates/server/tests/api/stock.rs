@@ -7,6 +7,7 @@ mod idempotency;
 mod lists;
 mod locations;
 mod orders;
+mod payments;
 mod problems;
 mod products;
 mod reservations;
