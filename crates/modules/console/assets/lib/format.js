@@ -67,6 +67,10 @@ export const dateTime = (at) =>
     timeStyle: "medium",
   });
 
+/** Returns the date without the time. @param {string | number} at */
+export const day = (at) =>
+  new Date(at).toLocaleDateString(undefined, { dateStyle: "medium" });
+
 /** Returns the time of day. @param {string | number} at */
 export const clock = (at) =>
   new Date(at).toLocaleTimeString(undefined, { hourCycle: "h23" });

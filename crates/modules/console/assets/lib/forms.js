@@ -24,6 +24,18 @@ export function field(label, control, hint) {
 export const input = (name, attributes) =>
   h("input", { name, autocomplete: "off", ...attributes });
 
+/** Creates a control for a time in the browser's time zone. Without `max`, browsers accept years of six digits.
+ * @param {string} name */
+export const dateInput = (name) =>
+  input(name, { type: "datetime-local", max: "2199-12-30T23:59" });
+
+/** Converts an instant to the value of a `dateInput`. @param {string | null | undefined} at */
+export function toLocal(at) {
+  if (!at) return "";
+  const offset = new Date(at).getTimezoneOffset() * 60_000;
+  return new Date(Date.parse(at) - offset).toISOString().slice(0, 16);
+}
+
 /** @param {string} name @param {Record<string, string>} labels By value. @param {string | null} [value] @param {Attributes} [attributes] */
 export function select(name, labels, value, attributes) {
   const options = Object.entries(labels).map(([key, label]) =>

@@ -46,7 +46,7 @@ export async function render(view) {
   const element = page(
     header,
     navigation(view),
-    section === "orders" && ordersToShip(view, locations),
+    section === "orders" && ordersToShip(view, locations, updateLinks),
     section === "short" && shortages(view, locations),
     section === "reservations" && reservations(view, locations),
     section === "locations" && locationList(view, locations),
@@ -94,7 +94,10 @@ function navigation({ path: [section], query }) {
       ([name, label]) =>
         /** @type {const} */ ([
           label,
-          href(["inventory", name]),
+          href(
+            ["inventory", name],
+            name === "orders" ? { location: filters.location } : {},
+          ),
           name === section,
         ]),
     ),

@@ -148,6 +148,8 @@ journeys! {
     a_delivery_is_scanned_and_received_once: on_empty_server("delivery"),
     a_count_on_a_phone_undoes_no_shipment: on_empty_server("count"),
     locations_transfers_and_bundles_are_edited: on_empty_server("locations"),
+    late_reports_and_wrong_shipments_put_nothing_on_sale: on_empty_server("corrections"),
+    safety_stock_and_preorders_limit_what_can_be_ordered: on_empty_server("offering"),
     jobs_with_markup_are_paused_retried_replayed_and_cancelled: on_empty_server("jobs"),
     a_limit_is_created_drained_and_edited: on_empty_server("limits"),
     a_route_is_protected_in_one_form: with_limits_on_routes("protect"),

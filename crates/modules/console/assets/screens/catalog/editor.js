@@ -3,6 +3,7 @@ import { api, can, Problem } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { plural } from "../../lib/format.js";
 import {
+  dateInput,
   field,
   form,
   formDialog,
@@ -52,12 +53,7 @@ import {
   unlessMissing,
   variantName,
 } from "./product.js";
-import {
-  dateInput,
-  describeSale,
-  explainNoReduction,
-  isNoReduction,
-} from "./sale.js";
+import { describeSale, explainNoReduction, isNoReduction } from "./sale.js";
 
 /** @typedef {import("./product.js").Product} Product */
 

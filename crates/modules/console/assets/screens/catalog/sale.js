@@ -1,6 +1,6 @@
 // The state of a sale, and its dates, which merchants read and type in the browser's time zone.
 import { Problem } from "../../lib/api.js";
-import { input } from "../../lib/forms.js";
+import { toLocal } from "../../lib/forms.js";
 import { shopMoney } from "../../lib/shop.js";
 import { priceRange } from "./product.js";
 
@@ -70,17 +70,6 @@ export function isSameSale(a, b) {
     instant(a?.starts_at) === instant(b?.starts_at) &&
     instant(a?.ends_at) === instant(b?.ends_at)
   );
-}
-
-/** Creates a control for `datesIn`. Without `max`, browsers accept years of six digits. @param {string} name */
-export const dateInput = (name) =>
-  input(name, { type: "datetime-local", max: "2199-12-30T23:59" });
-
-/** Converts an instant to the value of a `dateInput`. @param {string | null | undefined} at */
-export function toLocal(at) {
-  if (!at) return "";
-  const offset = new Date(at).getTimezoneOffset() * 60_000;
-  return new Date(Date.parse(at) - offset).toISOString().slice(0, 16);
 }
 
 /** Reads the controls `sale_starts_at` and `sale_ends_at`. An empty one gives `null`, so that a merge patch removes the earlier date.

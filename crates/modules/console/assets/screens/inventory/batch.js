@@ -2,7 +2,13 @@
 import { can, Problem } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { number, plural } from "../../lib/format.js";
-import { field, form, input, submitButton } from "../../lib/forms.js";
+import {
+  dateInput,
+  field,
+  form,
+  input,
+  submitButton,
+} from "../../lib/forms.js";
 import { href } from "../../lib/router.js";
 import {
   card,
@@ -13,7 +19,13 @@ import {
   page,
 } from "../../lib/ui.js";
 import { lineList, shortList } from "./lines.js";
-import { locationSelect, nameOf, titleOf } from "./parts.js";
+import {
+  locationSelect,
+  nameOf,
+  occurredAt,
+  occurredField,
+  titleOf,
+} from "./parts.js";
 
 /** @typedef {import("./operations.js").Entry} Entry */
 
@@ -63,6 +75,7 @@ export function batchPage(view, operation, locations) {
     maxlength: 150,
     placeholder: "Optional",
   });
+  const occurred = dateInput("occurred_at");
   const lines = lineList(view, {
     ...operation,
     whenEmpty: operation.hint,
@@ -70,6 +83,7 @@ export function batchPage(view, operation, locations) {
       operation.describe(line.stock, place.value, line.quantity()),
   });
   lines.finder.guard(reference);
+  lines.finder.guard(occurred);
   place.onchange = () => {
     view.setQuery({ location: place.value });
     lines.update();
@@ -107,7 +121,8 @@ export function batchPage(view, operation, locations) {
     }
   }
 
-  async function submit() {
+  /** @param {Values} values */
+  async function submit(values) {
     const all = await lines.checked();
     if (all.length === 0)
       throw new Problem(422, { detail: "Add a product first." });
@@ -119,6 +134,7 @@ export function batchPage(view, operation, locations) {
       location: place.value,
       to: destination.value,
       reason: `${operation.reason} ${reference.value}`.trim(),
+      occurred_at: occurredAt(values),
     };
     const [saved, failed] = [
       /** @type {Entry[]} */ ([]),
@@ -141,6 +157,7 @@ export function batchPage(view, operation, locations) {
         detail: `${plural(failed.length, "line")} not saved: ${shortList(failed)}.`,
       });
     reference.value = "";
+    occurred.value = "";
     protect();
     return false;
   }
@@ -162,7 +179,13 @@ export function batchPage(view, operation, locations) {
     );
   const element = form(
     submit,
-    [receipt, details, card({}, lines.element)],
+    [
+      receipt,
+      details,
+      card({}, lines.element),
+      // It comes last, so that the scans stay in view on a phone.
+      operation.canBeLate && card({}, occurredField(occurred)),
+    ],
     submitButton(operation.action),
   );
   element.classList.add("stock-batch");

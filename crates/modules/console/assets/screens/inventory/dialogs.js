@@ -1,11 +1,24 @@
-// The dialogs that change one SKU, and the one for the default threshold.
+// The dialogs that change one SKU, and those for the shop's defaults.
 import { api } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { number } from "../../lib/format.js";
-import { field, formDialog, input } from "../../lib/forms.js";
+import {
+  checkbox,
+  field,
+  formDialog,
+  input,
+  toLocal,
+} from "../../lib/forms.js";
 import { integerIn, integerInput } from "../../lib/numbers.js";
 import { toast } from "../../lib/ui.js";
-import { item, locationSelect, titleOf, unitsAt } from "./parts.js";
+import {
+  item,
+  locationSelect,
+  occurredAt,
+  occurredField,
+  titleOf,
+  unitsAt,
+} from "./parts.js";
 
 /** @param {Schemas["Stock"]} stock @param {Schemas["Location"][]} locations @param {() => unknown} refresh @param {string} [location] */
 export function adjust(stock, locations, refresh, location) {
@@ -20,6 +33,7 @@ export function adjust(stock, locations, refresh, location) {
       delta: integerIn(values, "delta", { min: -Infinity }),
       location: place.value,
       reason: values.reason || null,
+      occurred_at: occurredAt(values),
     };
     const changed = await api.post("/v1/stock/{sku}/adjustments", {
       path: { sku: stock.sku },
@@ -60,25 +74,38 @@ export function adjust(stock, locations, refresh, location) {
         maxlength: 200,
       }),
     ),
+    occurredField(),
   );
 }
 
-/** Edits the threshold and the backorder limit of a SKU. @param {Schemas["Stock"]} stock @param {() => unknown} refresh */
+/** Edits a SKU's threshold, safety stock and backorders. @param {Schemas["Stock"]} stock @param {() => unknown} refresh */
 export async function editSettings(stock, refresh) {
   const shop = await api.get("/v1/stock-settings");
-  const own = stock.has_own_low_stock ? stock.low_stock : null;
+  const ownThreshold = stock.has_own_low_stock ? stock.low_stock : null;
+  const ownSafetyStock = stock.has_own_safety_stock
+    ? (stock.safety_stock ?? 0)
+    : null;
+  const [expectedDay] = toLocal(stock.restock_expected_at).split("T");
   /** @param {Values} values */
   async function submit(values) {
-    const low_stock = values.low_stock.trim()
-      ? integerIn(values, "low_stock")
+    const optional = (/** @type {string} */ name) =>
+      values[name].trim() ? integerIn(values, name) : null;
+    const low_stock = optional("low_stock");
+    const safety_stock = optional("safety_stock");
+    const backorder_limit = optional("backorder_limit");
+    const preorder = "preorder" in values;
+    const day = values.restock_expected_at;
+    // Shoppers see the date until it has passed, so it lasts to the end of the day.
+    const restock_expected_at = day
+      ? new Date(`${day}T23:59:59`).toJSON()
       : null;
-    const backorder_limit = values.backorder_limit.trim()
-      ? integerIn(values, "backorder_limit")
-      : null;
-    // An untouched field must not undo the change of a colleague.
+    // An untouched field must not undo a colleague's change, or restore a preorder limit that a delivery has just lowered.
     const body = {
-      ...(low_stock !== own && { low_stock }),
+      ...(low_stock !== ownThreshold && { low_stock }),
+      ...(safety_stock !== ownSafetyStock && { safety_stock }),
       ...(backorder_limit !== stock.backorder_limit && { backorder_limit }),
+      ...(preorder !== Boolean(stock.preorder) && { preorder }),
+      ...(day !== expectedDay && { restock_expected_at }),
     };
     await api.patch("/v1/stock/{sku}", { path: { sku: stock.sku }, body });
     toast("Settings saved");
@@ -90,15 +117,36 @@ export async function editSettings(stock, refresh) {
     field(
       "Low-stock threshold",
       integerInput("low_stock", {
-        value: own,
+        value: ownThreshold,
         placeholder: `Shop default (${shop.low_stock})`,
       }),
       "Stock is low at this many available units or fewer. Leave it empty to follow the shop's default.",
     ),
     field(
+      "Safety stock",
+      integerInput("safety_stock", {
+        value: ownSafetyStock,
+        placeholder: `Shop default (${shop.safety_stock ?? 0})`,
+      }),
+      "Units that new carts cannot take, in case a count is wrong. It does not apply while the variant takes backorders.",
+    ),
+    field(
       "Backorder limit",
       integerInput("backorder_limit", { value: stock.backorder_limit }),
       "How many units customers can still order after it has sold out. Enter 0 to stop selling when it sells out.",
+    ),
+    checkbox("Preorder: lower this limit by each unit that arrives", {
+      name: "preorder",
+      checked: stock.preorder,
+    }),
+    field(
+      "Expected on",
+      input("restock_expected_at", {
+        type: "date",
+        max: "2199-12-30",
+        value: expectedDay,
+      }),
+      "Your storefront can show this date while the variant is on backorder.",
     ),
   );
 }
@@ -124,3 +172,26 @@ export const setDefaultThreshold = (current) =>
       "Stock counts as low at this many available units or fewer, including in your storefront and in notifications. Variants with their own threshold are not affected. Enter 0 to turn it off.",
     ),
   );
+
+/** Resolves to whether the safety stock was saved. @param {number} current */
+export function setDefaultSafetyStock(current) {
+  /** @param {Values} values */
+  async function submit(values) {
+    const safety_stock = integerIn(values, "safety_stock");
+    // The request must have a threshold, and a colleague may have changed it since the page was loaded.
+    const { low_stock } = await api.get("/v1/stock-settings");
+    await api.put("/v1/stock-settings", { body: { low_stock, safety_stock } });
+  }
+  return formDialog(
+    { title: "Safety stock", action: "Save", submit },
+    field(
+      "Units to keep back",
+      integerInput("safety_stock", {
+        value: current || null,
+        required: true,
+        placeholder: "1",
+      }),
+      "A variant shows as sold out when only this many units are available, in case a count is wrong or a marketplace has just sold them. Variants that take backorders or have their own safety stock are not affected. Enter 0 to turn it off.",
+    ),
+  );
+}

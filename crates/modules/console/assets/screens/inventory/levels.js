@@ -1,16 +1,20 @@
 // The list of stock levels, with its search, order and location.
-import { api, can } from "../../lib/api.js";
+import { api } from "../../lib/api.js";
 import { h, icon } from "../../lib/dom.js";
 import { number, plural } from "../../lib/format.js";
 import { input, select } from "../../lib/forms.js";
-import { badge, button, empty, paged, region, table } from "../../lib/ui.js";
-import { adjust, setDefaultThreshold } from "./dialogs.js";
+import { badge, empty, paged, region, table } from "../../lib/ui.js";
+import {
+  adjust,
+  setDefaultSafetyStock,
+  setDefaultThreshold,
+} from "./dialogs.js";
 import {
   availableUnits,
   findUnlisted,
   item,
   levelBadge,
-  locationNames,
+  locationFilter,
   nameOf,
   PAGE_SIZE,
   rowAction,
@@ -44,12 +48,7 @@ export function levelList(view, locations, onFilter) {
     maxlength: 200,
     value: view.query.get("q"),
   });
-  const place = select(
-    "location",
-    { "": "All locations", ...locationNames(locations) },
-    view.query.get("location") ?? "",
-    { "aria-label": "Location", hidden: locations.length < 2 },
-  );
+  const place = locationFilter(view, locations);
   const usualSort =
     state === "low" || state === "backorder" ? "available" : "name";
   const sort = select("sort", SORTS, view.query.get("sort") ?? usualSort, {
@@ -128,7 +127,7 @@ export function levelList(view, locations, onFilter) {
       place,
       sort,
     ),
-    (!state || state === "low") && threshold(view, list.restart),
+    (!state || state === "low") && shopDefaults(view, list.restart),
     list,
   ];
 }
@@ -162,6 +161,13 @@ export function shortLevels(view, locations, onChange) {
   return list;
 }
 
+/** Returns the available units that are safety stock. They explain why a variant is sold out although it has units.
+ * @param {Schemas["Stock"]} stock */
+const keptBack = ({ available, offerable, safety_stock, backorder_limit }) =>
+  offerable == null || backorder_limit
+    ? 0
+    : Math.min(available, safety_stock ?? 0);
+
 /** Names the location that has the whole shortage, because the totals can look sufficient while one location lacks units.
  * @param {Schemas["Stock"]} stock @param {Schemas["Location"][]} locations */
 function shortageBadge(stock, locations) {
@@ -193,12 +199,17 @@ function columns(locations, location, onAdjust) {
         levelBadge(stock),
         " ",
         stock.components && badge("Bundle"),
+        stock.preorder && Boolean(stock.backorder_limit) && badge("Preorder"),
         // These numbers are totals, so they would not match the other cells of one location.
         !location && [
           stock.shortage > 0 && [" ", shortageBadge(stock, locations)],
           stock.backordered > 0 && [
             " ",
             badge(`${number(stock.backordered)} backordered`),
+          ],
+          keptBack(stock) > 0 && [
+            " ",
+            badge(`${number(keptBack(stock))} kept back`),
           ],
           stock.unsellable > 0 && [
             " ",
@@ -246,35 +257,46 @@ function nothing(state, text, location) {
   });
 }
 
-/** Says what "low" means, and follows a change until it has reached all SKUs. @param {View} view @param {() => unknown} onApplied */
-function threshold(view, onApplied) {
+/** Shows the shop's threshold and safety stock, and follows a change until it has reached all SKUs.
+ * @param {View} view @param {() => unknown} onApplied */
+function shopDefaults(view, onApplied) {
   let wasApplying = false;
+  /** @param {string} name @param {number} current @param {(current: number) => Promise<boolean>} dialog */
+  function editButton(name, current, dialog) {
+    return rowAction(`${current > 0 ? "Change" : "Set"} ${name}`, async () => {
+      if (!(await dialog(current))) return;
+      wasApplying = true;
+      await element.refresh();
+    });
+  }
   const element = region(view, {
     load: (signal) => api.get("/v1/stock-settings", { signal }),
-    render({ low_stock, applying = false }) {
+    render({ low_stock, safety_stock = 0, applying = false }) {
       if (wasApplying && !applying) onApplied();
       wasApplying = applying;
-      const edit = async () => {
-        if (!(await setDefaultThreshold(low_stock))) return;
-        wasApplying = true;
-        await element.refresh();
-      };
-      return h(
-        "div",
-        { class: "row muted" },
-        low_stock > 0
-          ? `Stock is low at ${plural(low_stock, "unit")} or fewer, unless a variant has its own threshold.`
-          : "The shop has no low-stock threshold, so only variants with their own threshold are shown as low.",
-        applying && badge("Updating variants…", "info"),
-        can("stock:write") &&
-          button(low_stock > 0 ? "Change threshold" : "Set threshold", edit, {
-            small: true,
-          }),
-      );
+      return [
+        h(
+          "div",
+          { class: "row muted" },
+          low_stock > 0
+            ? `Stock is low at ${plural(low_stock, "unit")} or fewer${safety_stock > 0 ? " beyond the safety stock" : ""}, unless a variant has its own threshold.`
+            : "The shop has no low-stock threshold, so only variants with their own threshold are shown as low.",
+          editButton("threshold", low_stock, setDefaultThreshold),
+        ),
+        h(
+          "div",
+          { class: "row muted" },
+          safety_stock > 0
+            ? `Safety stock is ${plural(safety_stock, "unit")}, unless a variant has its own.`
+            : "The shop has no safety stock.",
+          editButton("safety stock", safety_stock, setDefaultSafetyStock),
+          applying && badge("Updating variants…", "info"),
+        ),
+      ];
     },
     every: 1000,
     paused: () => !wasApplying,
   });
-  element.classList.add("stock-threshold");
+  element.classList.add("stock-defaults");
   return element;
 }

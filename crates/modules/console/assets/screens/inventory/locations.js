@@ -16,11 +16,12 @@ export function locationList(view, locations) {
     {
       title: "Location",
       kind: "wide",
-      cell: ({ code, name, sellable }) => [
+      cell: ({ code, name, sellable, public: isPublic }) => [
         h("a", { href: href(["inventory"], { location: code }) }, name),
         " ",
         code === "default" && badge("Main"),
         !sellable && badge("Not sellable"),
+        isPublic && [" ", badge("Public", "info")],
       ],
     },
     { title: "Code", cell: ({ code }) => h("code", {}, code) },
@@ -67,10 +68,12 @@ async function edit(view, locations, location) {
   let code = location?.code;
   /** @param {Values} values */
   async function submit(values) {
+    const isPublic = "public" in values;
     const body = {
       name: values.name.trim(),
       priority: integerIn(values, "priority", { min: -Infinity }),
       sellable: !("unsellable" in values),
+      ...(isPublic !== Boolean(location?.public) && { public: isPublic }),
     };
     // A colleague may have added a location since. The code is chosen once, so that a retry does not add a second one.
     code ??= newCode(body.name, (await api.get("/v1/locations")).items);
@@ -107,6 +110,10 @@ async function edit(view, locations, location) {
       integerInput("priority", { value: priority, required: true }),
       "Orders try locations with a lower number first.",
     ),
+    checkbox("Public: shoppers can check what is in stock here", {
+      name: "public",
+      checked: location?.public,
+    }),
     code !== "default" &&
       checkbox(
         "Not sellable: it holds damaged, quarantined or incoming units",

@@ -16,17 +16,59 @@ const KINDS = {
   fulfilled: "Shipped",
 };
 
+/** @param {Schemas["Movement"]} movement */
+const kindOf = ({ kind, confirmed_delta }) =>
+  kind === "fulfilled" && confirmed_delta > 0
+    ? "Shipment undone"
+    : (KINDS[kind] ?? words(kind));
+
+/** Explains why the units on hand have not changed as reported. @param {Schemas["Movement"]} movement */
+function unappliedNote({
+  kind,
+  on_hand_delta,
+  unapplied_delta = 0,
+  occurred_at,
+}) {
+  const reported = on_hand_delta + unapplied_delta;
+  // A movement that reports nothing completes an earlier one, and its reason says so.
+  if (unapplied_delta === 0 || reported === 0) return undefined;
+  let cause = "stock cannot go below 0";
+  if (on_hand_delta === 0 && occurred_at && kind !== "counted") {
+    cause = "a count already included it";
+    // The ledger does not tell these two apart.
+    if (reported < 0) cause += " or none were on hand";
+  }
+  return h(
+    "div",
+    { class: "muted" },
+    "Reported as ",
+    change(reported),
+    `, but ${cause}.`,
+  );
+}
+
 /** @param {View} view @param {string} sku @param {Schemas["Location"][]} locations */
 export function movementList(view, sku, locations) {
   /** @type {Columns<Awaited<ReturnType<typeof loadHistory>>["items"][number]>} */
   const columns = [
-    { title: "When", cell: ({ at }) => time(at) },
-    { title: "Kind", cell: ({ kind }) => badge(KINDS[kind] ?? words(kind)) },
+    {
+      title: "When",
+      cell: ({ at, occurred_at }) => [
+        time(at),
+        occurred_at &&
+          h("div", { class: "muted" }, "Dated ", time(occurred_at)),
+      ],
+    },
+    { title: "Kind", cell: (movement) => badge(kindOf(movement)) },
     {
       title: "Reason",
       kind: "wide",
-      cell: ({ reason, reservation_id: id, sku: name }) => [
+      cell: ({ reason, reservation_id: id, sku: name, ...movement }) => [
         reason ?? (id ? ["Reservation ", shortId(id)] : "–"),
+        reason &&
+          id &&
+          h("div", { class: "muted" }, "Reservation ", shortId(id)),
+        unappliedNote(movement),
         name !== sku && h("div", { class: "muted" }, `Former SKU ${name}`),
       ],
     },

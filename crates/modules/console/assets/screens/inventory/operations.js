@@ -11,6 +11,7 @@ import { change, unitsAt } from "./parts.js";
  * @property {string} location
  * @property {string} to
  * @property {string} reason
+ * @property {string} [occurred_at]
  *
  * @typedef {object} Operation
  * @property {string} title
@@ -22,6 +23,7 @@ import { change, unitsAt } from "./parts.js";
  * @property {string} [subtitle] An instruction that stays visible after the first scan.
  * @property {string} [reason] The start of the reason in the history, if the operation takes one.
  * @property {boolean} [hasDestination]
+ * @property {boolean} [canBeLate] Whether the form asks when it happened.
  * @property {(stock: Schemas["Stock"], location: string, quantity: number) => Child} describe
  * @property {(entry: Entry) => Promise<unknown>} send
  */
@@ -36,6 +38,7 @@ export const OPERATIONS = {
     min: 1,
     hint: "Scan each unit, or scan one and type the quantity.",
     reason: "Delivery",
+    canBeLate: true,
     describe: (stock, location) =>
       `${number(unitsAt(stock, location).on_hand)} on hand`,
     send: (entry) =>
@@ -45,6 +48,7 @@ export const OPERATIONS = {
           delta: entry.quantity,
           location: entry.location,
           reason: entry.reason,
+          occurred_at: entry.occurred_at,
         },
         onceFor: entry,
       }),
@@ -82,6 +86,7 @@ export const OPERATIONS = {
     min: 1,
     hint: "Scan each unit, or scan one and type the quantity. Orders and carts stay at their location, so leave enough units for them.",
     reason: "Transfer",
+    canBeLate: true,
     hasDestination: true,
     describe(stock, location, quantity) {
       const { on_hand, reserved } = unitsAt(stock, location);
@@ -119,11 +124,11 @@ async function reread(line) {
 
 /** @param {Entry} entry */
 async function transfer(entry) {
-  const { line, quantity, location: from, to, reason } = entry;
+  const { line, quantity, location: from, to, reason, occurred_at } = entry;
   try {
     await api.post("/v1/stock/{sku}/transfers", {
       path: { sku: line.stock.sku },
-      body: { from, to, quantity, reason },
+      body: { from, to, quantity, reason, occurred_at },
       onceFor: entry,
     });
   } catch (error) {

@@ -1,4 +1,4 @@
-// The dialogs that ship, move, release or take back a reservation.
+// The dialogs that give up a cart, and ship, move, cancel or correct an order.
 import { api, etagOf, hasStatus, Problem } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { number, plural } from "../../lib/format.js";
@@ -6,26 +6,48 @@ import { field, formDialog, select } from "../../lib/forms.js";
 import { integerIn, integerInput } from "../../lib/numbers.js";
 import { mapParallel } from "../../lib/parallel.js";
 import { toast } from "../../lib/ui.js";
-import { heldLine, locationNames, sellable } from "./parts.js";
+import {
+  heldLine,
+  locationNames,
+  occurredAt,
+  occurredField,
+  sellable,
+} from "./parts.js";
 
 /** @typedef {Schemas["Reservation"]} Reservation */
 /** @typedef {Schemas["HeldLine"]} Line */
-/** @typedef {(shown: Reservation, locations: Schemas["Location"][]) => Promise<boolean>} Dialog */
+/** @typedef {(shown: Reservation, locations: Schemas["Location"][], location?: string) => Promise<boolean>} Dialog
+ *   `location` is the one whose orders the list shows. */
 
-/** @param {Line} line */
+/** @param {Line | Schemas["Allocation"]} units */
 const unshipped = ({ quantity, fulfilled }) => quantity - fulfilled;
 /** @param {Line} line */
 export const returnable = ({ fulfilled, returned }) => fulfilled - returned;
+
+/** Returns the part of a line that one location has to ship. Units that are not counted can ship from anywhere.
+ * @param {Line} line @param {string} code @returns {number} */
+function unshippedAt(line, code) {
+  if (line.components) {
+    const bundles = line.components.map(
+      (part) => (unshippedAt(part, code) * line.quantity) / part.quantity,
+    );
+    return Math.floor(Math.min(...bundles));
+  }
+  if (!line.counted) return unshipped(line);
+  const allocation = line.allocations.find(({ location }) => location === code);
+  return allocation ? unshipped(allocation) : 0;
+}
 
 /**
  * Opens a dialog that changes the reservation as it is shown. If a response is lost and the user submits again, the idempotency key
  * repeats the first result. If the user has changed the form in between, `If-Match` rejects the second request.
  * @param {Reservation} shown
- * @param {{ title: string, action: string, done: string, danger?: boolean, dismiss?: string,
+ * @param {{ title: string, action: string, done: string, danger?: boolean, dismiss?: string, messages?: Record<string, string>,
  *   send(values: Values, options: { path: { id: string }, ifMatch?: string, onceFor: object }): Promise<unknown> }} options
+ *   `messages` replaces the usual text for some kinds of problems.
  * @param {Child[]} content
  */
-function stepDialog(shown, { done, send, ...options }, ...content) {
+function stepDialog(shown, { done, messages, send, ...options }, ...content) {
   /** @param {Values} values @param {HTMLFormElement} form */
   async function submit(values, form) {
     try {
@@ -36,7 +58,8 @@ function stepDialog(shown, { done, send, ...options }, ...content) {
       });
     } catch (error) {
       if (error instanceof Problem)
-        error.message = reword(error) ?? error.message;
+        error.message =
+          messages?.[error.kind ?? ""] ?? reword(error) ?? error.message;
       throw error;
     }
     toast(done);
@@ -69,14 +92,14 @@ function reword(error) {
 }
 
 /** Creates a field for each line that has units left for a step.
- * @param {Reservation} order @param {(line: Line) => number} left @param {{ label: string, startsFull: boolean }} options */
-function quantities(order, left, { label, startsFull }) {
+ * @param {Reservation} order @param {(line: Line) => number} left @param {{ label: string, initial?: (line: Line) => number }} options */
+function quantities(order, left, { label, initial }) {
   const lines = order.lines.filter((line) => left(line) > 0);
   const fields = lines.map((line, index) =>
     field(
       `${label}: ${line.sku}`,
       integerInput(`units-${index}`, {
-        value: startsFull ? left(line) : null,
+        value: initial?.(line),
         placeholder: "0",
       }),
       heldLine(line),
@@ -99,10 +122,11 @@ function quantities(order, left, { label, startsFull }) {
 }
 
 /** @type {Dialog} */
-export function ship(order, locations) {
+export function ship(order, locations, location) {
   const { fields, read } = quantities(order, unshipped, {
     label: "Units to ship",
-    startsFull: true,
+    initial: (line) =>
+      location ? unshippedAt(line, location) : unshipped(line),
   });
   const places = sellable(locations);
   return stepDialog(
@@ -114,7 +138,11 @@ export function ship(order, locations) {
       send: (values, options) =>
         api.post("/v1/reservations/{id}/fulfill", {
           ...options,
-          body: { lines: read(values), location: values.location || undefined },
+          body: {
+            lines: read(values),
+            location: values.location || undefined,
+            occurred_at: occurredAt(values),
+          },
         }),
     },
     h(
@@ -129,9 +157,45 @@ export function ship(order, locations) {
         select(
           "location",
           { "": "Where the units are reserved", ...locationNames(places) },
-          "",
+          location ?? "",
         ),
       ),
+    occurredField(),
+  );
+}
+
+/** @type {Dialog} */
+export function undoShipment(order) {
+  const { fields, read } = quantities(order, returnable, {
+    label: "Units that did not ship",
+    initial: returnable,
+  });
+  return stepDialog(
+    order,
+    {
+      title: "Undo a shipment",
+      action: "Undo shipment",
+      done: "Shipment undone",
+      messages: {
+        "not-restockable":
+          "One of these variants has been deleted or is a bundle now, so its shipment cannot be undone.",
+        "unknown-location":
+          "The location that shipped these units has been deleted.",
+        "unsellable-location":
+          "The location that shipped these units is no longer sellable.",
+      },
+      send: (values, options) =>
+        api.post("/v1/reservations/{id}/unfulfill", {
+          ...options,
+          body: { lines: read(values) },
+        }),
+    },
+    h(
+      "p",
+      { class: "muted" },
+      "If units were marked as shipped by mistake, this puts them back under To ship. They stay reserved for this customer. If a parcel has come back, take a return instead.",
+    ),
+    fields,
   );
 }
 
@@ -169,7 +233,6 @@ const NO_RESTOCK = "(none)";
 export function takeReturn(order, locations) {
   const { fields, read } = quantities(order, returnable, {
     label: "Units returned",
-    startsFull: false,
   });
   const places = {
     ...locationNames(locations),
@@ -186,6 +249,7 @@ export function takeReturn(order, locations) {
           ...options,
           body: {
             lines: read(values),
+            occurred_at: occurredAt(values),
             ...(values.location === NO_RESTOCK
               ? { restock: false }
               : { location: values.location }),
@@ -198,38 +262,58 @@ export function takeReturn(order, locations) {
       select("location", places, "default"),
       "Units at a sellable location go on sale at once. A return does not refund the payment.",
     ),
+    occurredField(),
   );
 }
 
-/** Releases a cart, or cancels the unshipped units of an order. @type {Dialog} */
-export function release(shown) {
-  const { text, ...labels } =
-    shown.state === "confirmed"
-      ? {
-          title: "Cancel this order?",
-          action: "Cancel order",
-          dismiss: "Keep order",
-          done: "Order canceled",
-          text: "The units that have not shipped become available again. This does not refund the payment, and cannot be undone.",
-        }
-      : {
-          title: "Release this reservation?",
-          action: "Release",
-          done: "Reservation released",
-          text: "These units become available again, and the checkout that holds them can no longer buy them:",
-        };
-  return stepDialog(
-    shown,
+/** Expires a cart. Unlike a release, this cannot cancel the order of a customer who has just paid. @type {Dialog} */
+export const giveUp = (cart) =>
+  stepDialog(
+    cart,
     {
-      ...labels,
+      title: "Give up this cart?",
+      action: "Give up cart",
+      done: "Cart given up",
+      async send(_, options) {
+        const { state } = await api.post("/v1/reservations/{id}/expire", {
+          ...options,
+          body: {},
+        });
+        if (state === "confirmed" || state === "fulfilled")
+          throw new Problem(409, {
+            detail:
+              "The customer has paid in the meantime, so this is an order now. Nothing was changed.",
+          });
+      },
+    },
+    h(
+      "p",
+      {},
+      "These units become available again. If the customer pays after all, the order goes through as long as they are still in stock.",
+    ),
+    h("div", {}, cart.lines.map(heldLine)),
+  );
+
+/** Cancels the unshipped units of an order. @type {Dialog} */
+export const cancel = (order) =>
+  stepDialog(
+    order,
+    {
+      title: "Cancel this order?",
+      action: "Cancel order",
+      dismiss: "Keep order",
+      done: "Order canceled",
       danger: true,
       send: (_, options) =>
         api.post("/v1/reservations/{id}/release", { ...options, body: {} }),
     },
-    h("p", {}, text),
-    h("div", {}, shown.lines.map(heldLine)),
+    h(
+      "p",
+      {},
+      "The units that have not shipped become available again. This does not refund the payment, and cannot be undone.",
+    ),
+    h("div", {}, order.lines.map(heldLine)),
   );
-}
 
 /** Ships the orders that an import has taken over from another shop system, as far as their units are on the shelf. @param {View} view */
 export async function shipImported({ signal }) {

@@ -1,8 +1,8 @@
 // What the screens of the inventory share.
-import { api, can, hasStatus } from "../../lib/api.js";
+import { api, can, hasStatus, Problem } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { number, words } from "../../lib/format.js";
-import { select } from "../../lib/forms.js";
+import { dateInput, field, select } from "../../lib/forms.js";
 import { href } from "../../lib/router.js";
 import { framed } from "../../lib/thumbnail.js";
 import { badge, button, stateBadge } from "../../lib/ui.js";
@@ -130,6 +130,32 @@ export const sellable = (locations) =>
 /** @param {string} name @param {Schemas["Location"][]} locations @param {string | null} [code] */
 export const locationSelect = (name, locations, code) =>
   select(name, locationNames(locations), code ?? "default");
+
+/** Creates the location filter of a list. @param {View} view @param {Schemas["Location"][]} locations */
+export const locationFilter = (view, locations) =>
+  select(
+    "location",
+    { "": "All locations", ...locationNames(locations) },
+    view.query.get("location") ?? "",
+    { "aria-label": "Location", hidden: locations.length < 2 },
+  );
+
+/** Creates the field for `occurredAt`. */
+export const occurredField = (control = dateInput("occurred_at")) =>
+  field(
+    "When it happened",
+    control,
+    "Only if you are recording it late. If you have counted the shelf since then, the units on hand stay as they are.",
+  );
+
+/** Reads the time of a late report. An empty field sends none, because the browser's clock may be wrong. @param {Values} values */
+export function occurredAt({ occurred_at }) {
+  if (!occurred_at) return undefined;
+  const at = new Date(occurred_at);
+  if (at.getTime() <= Date.now()) return at.toJSON();
+  const message = "must not be in the future";
+  throw new Problem(422, { errors: [{ pointer: "/occurred_at", message }] });
+}
 
 /** Shows the end of a UUIDv7, because its start is the time. @param {string} id */
 export const shortId = (id) => h("code", { title: id }, `…${id.slice(-8)}`);

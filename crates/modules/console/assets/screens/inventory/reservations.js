@@ -15,15 +15,18 @@ import {
 } from "../../lib/ui.js";
 import { shortLevels } from "./levels.js";
 import {
+  cancel,
+  giveUp,
   move,
-  release,
   returnable,
   ship,
   shipImported,
   takeReturn,
+  undoShipment,
 } from "./orders.js";
 import {
   heldLine,
+  locationFilter,
   PAGE_SIZE,
   REFRESH_MS,
   rowAction,
@@ -50,16 +53,27 @@ const TONES = {
   expired: "warn",
 };
 
-/** @param {View} view @param {Locations} locations */
-export const ordersToShip = (view, locations) =>
-  reservationList(view, locations, {
-    filters: () => ({ state: "confirmed" }),
+/** @param {View} view @param {Locations} locations @param {() => void} onFilter */
+export function ordersToShip(view, locations, onFilter) {
+  const place = locationFilter(view, sellable(locations));
+  const list = reservationList(view, locations, {
+    filters: () => ({ state: "confirmed", location: place.value }),
     nothing: {
       title: "Nothing to ship",
       text: "An order is listed here from its payment until it has shipped, the oldest first.",
     },
     offersImported: true,
   });
+  place.onchange = () => {
+    view.setQuery({ location: place.value });
+    onFilter();
+    list.restart();
+  };
+  return [
+    !place.hidden && h("div", { class: "row stock-filters" }, place),
+    list,
+  ];
+}
 
 /** @param {View} view @param {Locations} locations */
 export function shortages(view, locations) {
@@ -135,7 +149,8 @@ export function reservations(view, locations) {
 }
 
 /** @param {View} view @param {Locations} locations
- * @param {{ filters: () => Query, nothing: Parameters<typeof empty>[0], offersImported?: boolean, onChange?: () => unknown }} options */
+ * @param {{ filters: () => Query & { location?: string }, nothing: Parameters<typeof empty>[0], offersImported?: boolean,
+ *   onChange?: () => unknown }} options */
 export function reservationList(
   view,
   locations,
@@ -155,17 +170,20 @@ export function reservationList(
           path: { id },
           signal: view.signal,
         });
-        // The cart that the user wants to release may be a paid order by now.
-        if (shown.state === state) await dialog(shown, locations);
+        // The cart that the user wants to give up may be a paid order by now.
+        if (shown.state === state)
+          await dialog(shown, locations, filters().location);
         else toast("The reservation has changed in the meantime.", "warn");
         refresh();
       });
     return [
-      state === "held" && action("Release", release),
-      lines.some((line) => returnable(line) > 0) &&
+      state === "held" && action("Give up cart", giveUp),
+      lines.some((line) => returnable(line) > 0) && [
+        state !== "released" && action("Undo shipment", undoShipment),
         action("Return", takeReturn),
+      ],
       state === "confirmed" && [
-        action("Cancel order", release),
+        action("Cancel order", cancel),
         sellable(locations).length > 1 && action("Move", move),
         action("Ship", ship),
       ],
@@ -212,6 +230,8 @@ export function reservationList(
       }),
     render: ({ items }) => [
       offersImported &&
+        // The button ships the orders of all locations.
+        !filters().location &&
         can("stock:write") &&
         items.some(({ imported }) => imported) &&
         importNotice(),
@@ -222,7 +242,9 @@ export function reservationList(
     paused: () =>
       Object.entries(filters()).some(
         ([name, value]) =>
-          value && !(name === "state" && value === "confirmed"),
+          value &&
+          name !== "location" &&
+          !(name === "state" && value === "confirmed"),
       ),
   });
   list.classList.add("stock-orders");

@@ -165,10 +165,13 @@ export function scanner(view, onFound, onChange) {
       if (event.key.length === 1) burst.text += event.key;
       if (event.key !== "Enter") return;
       event.preventDefault();
-      if (
-        other.inputMode === "numeric" &&
-        /^(.{8,}|.*[a-z].*)$/i.test(burst.text)
-      ) {
+      // A person may well type "PM" and Enter into a time, so only a long code counts as a scan there.
+      const isScan =
+        other.type === "datetime-local"
+          ? burst.text.length >= 8
+          : other.inputMode === "numeric" &&
+            /^(.{8,}|.*[a-z].*)$/i.test(burst.text);
+      if (isScan) {
         other.value = burst.before;
         other.dispatchEvent(new Event("input", { bubbles: true }));
         scan(burst.text);

@@ -1,13 +1,14 @@
 // The stock of one SKU: its units at each location, its settings, its history and its reservations.
 import { api, can } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { number } from "../../lib/format.js";
+import { day, number } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import {
   badge,
   button,
   card,
   linkButton,
+  notice,
   page,
   region,
   stat,
@@ -41,6 +42,8 @@ export async function skuPage(view, sku, locations) {
     },
     render: ({ stock, components }) => [
       figures(stock),
+      !stock.components && settings(stock),
+      restockNotice(stock),
       stock.components
         ? componentCard(components)
         : locations.length > 1 && locationCard(stock, locations),
@@ -105,9 +108,6 @@ function figures(stock) {
         ...(stock.backordered > 0 && { Backordered: stock.backordered }),
         ...(stock.shortage > 0 && { Short: stock.shortage }),
         ...(stock.unsellable > 0 && { "Not sellable": stock.unsellable }),
-        [stock.has_own_low_stock ? "Low at" : "Low at (shop-wide)"]:
-          stock.low_stock,
-        "Backorder limit": stock.backorder_limit,
       };
   return h(
     "div",
@@ -116,7 +116,41 @@ function figures(stock) {
       "Available",
       h("span", { class: "row" }, availableUnits(stock), levelBadge(stock)),
     ),
+    stock.offerable != null && stat("Can be ordered", number(stock.offerable)),
     Object.entries(counts).map(([label, count]) => stat(label, number(count))),
+  );
+}
+
+/** @param {Schemas["Stock"]} stock */
+function settings(stock) {
+  const values = {
+    [stock.has_own_low_stock ? "Low at" : "Low at (shop-wide)"]:
+      stock.low_stock,
+    [stock.has_own_safety_stock ? "Safety stock" : "Safety stock (shop-wide)"]:
+      stock.safety_stock ?? 0,
+    [stock.preorder ? "Preorder limit" : "Backorder limit"]:
+      stock.backorder_limit,
+  };
+  return h(
+    "div",
+    { class: "row" },
+    Object.entries(values).map(([label, units]) =>
+      badge(`${label}: ${number(units)}`),
+    ),
+  );
+}
+
+/** @param {Schemas["Stock"]} stock */
+function restockNotice({ restock_expected_at: at, availability, backordered }) {
+  if (!at) return undefined;
+  if (Date.parse(at) > Date.now())
+    return notice("info", `A delivery is expected on ${day(at)}.`);
+  return (
+    (availability === "backorder" || backordered > 0) &&
+    notice(
+      "warn",
+      `A delivery was expected on ${day(at)}. Shoppers no longer see this date.`,
+    )
   );
 }
 

@@ -6,7 +6,8 @@ import { checkbox } from "../../lib/forms.js";
 /** Every webhook gets this type. */
 const GAP = "feed.gap";
 
-/** @type {{ title: string, scope: Schemas["Scope"], types: Record<string, string> }[]} */
+/** A group that `isFrequent` is not part of "all events", as in the API's `*`.
+ * @type {{ title: string, scope: Schemas["Scope"], types: Record<string, string>, isFrequent?: boolean }[]} */
 const GROUPS = [
   {
     title: "Products",
@@ -62,6 +63,12 @@ const GROUPS = [
     scope: "jobs:read",
     types: { "job.dead": "Job failed for good" },
   },
+  {
+    title: "Quantities",
+    scope: "stock:read",
+    types: { "quantity.changed": "Quantity changed" },
+    isFrequent: true,
+  },
 ];
 
 /** @type {Record<string, string>} */
@@ -89,7 +96,12 @@ export function summaryOf(types) {
   const complete = GROUPS.filter((group) =>
     Object.keys(group.types).every((type) => types.includes(type)),
   );
-  if (complete.length === GROUPS.length) return ["All events"];
+  if (GROUPS.every((group) => group.isFrequent || complete.includes(group)))
+    return [
+      complete.length === GROUPS.length
+        ? "All events, including quantities"
+        : "All events except quantities",
+    ];
   const rest = types.filter(
     (type) => type !== GAP && !complete.some((group) => type in group.types),
   );
@@ -97,7 +109,7 @@ export function summaryOf(types) {
 }
 
 /** @param {(typeof GROUPS)[number]} group @param {string[]} chosen */
-function groupBoxes({ title, types }, chosen) {
+function groupBoxes({ title, types, isFrequent }, chosen) {
   const rows = Object.entries(types).map(([value, label]) =>
     checkbox(label, { value, title: value, checked: chosen.includes(value) }),
   );
@@ -106,6 +118,12 @@ function groupBoxes({ title, types }, chosen) {
     { role: "group", "aria-label": title },
     checkbox(h("strong", {}, title), {}),
     rows,
+    isFrequent &&
+      h(
+        "small",
+        { class: "muted" },
+        "For marketplaces. Even carts send it, so expect many.",
+      ),
   );
   const [all, ...boxes] = element.querySelectorAll("input");
   function update() {

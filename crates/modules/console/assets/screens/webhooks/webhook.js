@@ -74,7 +74,7 @@ function eventCell({ event_type, event_id, subject }) {
 function eventLink(type, subject) {
   const screen = /^product\.(created|updated)$/.test(type)
     ? "catalog"
-    : type.startsWith("stock.") && "inventory";
+    : /^(stock|quantity)\./.test(type) && "inventory";
   return screen
     ? h("a", { href: href([screen, subject]) }, labelOf(type))
     : labelOf(type);

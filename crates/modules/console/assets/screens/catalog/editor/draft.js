@@ -1,6 +1,7 @@
 // The state of the product page, without any element: the product's typed text, its options, its images, and a row for each variant.
+import { toLocal } from "../../../lib/forms.js";
 import { toMajor } from "../../../lib/numbers.js";
-import { toLocal, unlessEnded } from "../sale.js";
+import { unlessEnded } from "../sale.js";
 
 /** @typedef {import("../product.js").Product} Product */
 /** @typedef {import("../product.js").Variant} Variant */

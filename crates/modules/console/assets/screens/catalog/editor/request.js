@@ -1,7 +1,8 @@
 // Turns the draft into the fields of a request, which contains only what the user has changed.
 import { can, Problem } from "../../../lib/api.js";
+import { toLocal } from "../../../lib/forms.js";
 import { amountIn, integerIn } from "../../../lib/numbers.js";
-import { datesIn, hasEnded, isSameSale, toLocal } from "../sale.js";
+import { datesIn, hasEnded, isSameSale } from "../sale.js";
 import { imageIds, valuesOf } from "./draft.js";
 import { isCounted } from "./variants.js";
 

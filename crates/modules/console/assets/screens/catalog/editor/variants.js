@@ -2,11 +2,10 @@
 import { can } from "../../../lib/api.js";
 import { fill, h } from "../../../lib/dom.js";
 import { number, plural } from "../../../lib/format.js";
-import { checkbox, input, select } from "../../../lib/forms.js";
+import { checkbox, dateInput, input, select } from "../../../lib/forms.js";
 import { amountInput, integerInput } from "../../../lib/numbers.js";
 import { badge, button } from "../../../lib/ui.js";
 import { pasteColumn } from "../paste.js";
-import { dateInput } from "../sale.js";
 import { follow, FOR_SALE, lockForReaders } from "./controls.js";
 import { LABELS, MAX_VARIANTS, setCell } from "./draft.js";
 import { pickPhotos, preview } from "./media.js";

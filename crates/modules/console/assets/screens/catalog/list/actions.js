@@ -2,11 +2,11 @@
 import { api, can } from "../../../lib/api.js";
 import { h } from "../../../lib/dom.js";
 import { plural } from "../../../lib/format.js";
-import { field, select } from "../../../lib/forms.js";
+import { dateInput, field, select } from "../../../lib/forms.js";
 import { amountIn, amountInput, percentageIn } from "../../../lib/numbers.js";
 import { notice, region } from "../../../lib/ui.js";
 import { productsById, STATUSES, unitsOf } from "../product.js";
-import { dateInput, datesIn } from "../sale.js";
+import { datesIn } from "../sale.js";
 
 /** @typedef {import("../../activity/dialog.js").Task} Task */
 /** @typedef {Omit<Task, "controls"> & { controls?: (products: import("./selection.js").Selected[], view: View) => Child }} Action */

@@ -119,7 +119,13 @@ exports.webhooks = async (user) => {
   await user.link("pager").click();
   await user.sees("In the configuration");
   assert.equal(await user.button("Edit").count(), 0);
+  await user.api("PUT", "/v1/webhooks/webhook", { types: ["*"] });
   await user.open("webhooks/webhook");
+  await user.sees("All events except quantities");
+  await user.press("Edit");
+  await user.dialog.getByLabel("Quantity changed").check();
+  await user.confirm("Save");
+  await user.sees("All events, including quantities");
   await user.press("Delete");
   await user.confirm("Delete");
   await user.link("pager").waitFor();

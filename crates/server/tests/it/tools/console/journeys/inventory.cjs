@@ -1,4 +1,4 @@
-// Journeys through the warehouse: what runs out, deliveries, counts, transfers, locations and bundles.
+// Journeys through the warehouse: what runs out, deliveries, counts, transfers, locations, bundles, corrections and preorders.
 const assert = require("node:assert/strict");
 const { HOSTILE } = require("../user.cjs");
 
@@ -234,10 +234,11 @@ exports.locations = async (user) => {
   await user.signIn();
   await user.open("inventory/locations");
   await user.press("Add location");
+  await user.dialog.getByLabel("Public").check();
   await user.confirm("Save", { Name: "Köln" });
   await user.press("Edit", user.row("koln"));
   await user.confirm("Save", { Name: `Store ${HOSTILE}` });
-  await user.row("Store").waitFor();
+  await user.sees("Public", user.row("Store"));
   await user.audit();
 
   await user.link("Transfer").click();
@@ -275,4 +276,161 @@ exports.locations = async (user) => {
   assert.deepEqual((await user.api("GET", "/v1/stock/P-3")).components, [
     { sku: "P-1", quantity: 2 },
   ]);
+
+  // The store sees only its own orders, and ships only its part of a split one.
+  await user.order("P-1", 1, "Main only");
+  const { id } = await user.order("P-3", 2, "Split");
+  await user.open("inventory/orders");
+  await user.row("Main only").waitFor();
+  await page.getByLabel("Location").selectOption("koln");
+  await user.row("Main only").waitFor({ state: "detached" });
+  await user.press("Ship", user.row("Split"));
+  await user.confirm("Ship");
+  await user.sees("Nothing to ship");
+  const { lines } = await user.api("GET", `/v1/reservations/${id}`);
+  assert.deepEqual(lines[0].components[0].allocations, [
+    { location: "default", quantity: 2, fulfilled: 0 },
+    { location: "koln", quantity: 2, fulfilled: 2 },
+  ]);
 };
+
+exports.corrections = async (user) => {
+  const { page } = user;
+  const when = page.getByLabel("When it happened");
+  const BEFORE_COUNT = "2024-03-01T09:30";
+  async function assertUnits(expected) {
+    const { on_hand, confirmed } = await user.api("GET", "/v1/stock/P-1");
+    assert.deepEqual({ on_hand, confirmed }, expected);
+  }
+  await create(user, 1, "Teapot", 5);
+  const cart = await user.api("POST", "/v1/reservations", {
+    lines: [{ sku: "P-1", quantity: 2 }],
+  });
+  await user.signIn();
+
+  // The customer pays while the merchant is giving up the cart.
+  await user.open("inventory/reservations");
+  await user.press("Give up cart");
+  await user.dialog.waitFor();
+  await user.api("POST", `/v1/reservations/${cart.id}/confirm`, {});
+  await user.press("Give up cart", user.dialog);
+  await user.sees("The customer has paid in the meantime", user.dialog);
+  await user.confirm("Cancel");
+  await assertUnits({ on_hand: 5, confirmed: 2 });
+
+  // Only one of the two teapots was in the parcel.
+  await user.press("Ship");
+  await user.confirm("Ship");
+  await user.press("Undo shipment");
+  await user.fill({ "Units that did not ship: P-1": 1 });
+  await user.loseResponse("**/unfulfill");
+  await user.press("Undo shipment", user.dialog);
+  await user.sees("cannot be reached", user.dialog);
+  await user.confirm("Undo shipment");
+  await assertUnits({ on_hand: 4, confirmed: 1 });
+
+  // Nothing that happened before this count changes its result.
+  await user.link("Count").click();
+  await isReady(user);
+  await scan(user, "P-1", "P-1", "P-1");
+  await user.press("Save count");
+  await user.sees("Counted 3 units");
+  await user.open("inventory/reservations");
+  await user.press("Ship");
+  await when.fill("2199-01-01T00:00");
+  await user.press("Ship", user.dialog);
+  await user.sees("must not be in the future", user.dialog);
+  await when.fill(BEFORE_COUNT);
+  await user.confirm("Ship");
+  await user.press("Return");
+  await when.fill(BEFORE_COUNT);
+  await user.confirm("Save return", { "Units returned: P-1": 2 });
+  await assertUnits({ on_hand: 3, confirmed: 0 });
+
+  await user.api("PUT", "/v1/locations/store", { name: "Store" });
+  for (const [form, action] of [
+    ["delivery", "Receive"],
+    ["transfer", "Transfer"],
+  ]) {
+    await user.open(`inventory/${form}`);
+    await user.button(action).waitFor();
+    await isReady(user);
+    // The focus is still in the time when the first scan arrives.
+    await when.fill(BEFORE_COUNT);
+    await scanAtOnce(user, barcode(1));
+    await user.press(action);
+    await user.sees("1 unit of 1 variant");
+    assert.equal(await when.inputValue(), "");
+  }
+  // The store has not been counted, so it gets the transferred unit.
+  await assertUnits({ on_hand: 4, confirmed: 0 });
+
+  await user.open("inventory/stock/P-1");
+  await user.press("Adjust");
+  await when.fill(BEFORE_COUNT);
+  await user.confirm("Adjust", { "Units to add": -2, Reason: "Broken" });
+  await user.sees(
+    "Reported as -2, but a count already included it",
+    user.row("Broken"),
+  );
+  await user.row(/Shipment undone.*\+1.*\+1/).waitFor();
+  await user.audit();
+  const { items } = await user.api("GET", "/v1/stock/P-1/movements?limit=6");
+  assert.deepEqual(
+    items.map(({ occurred_at }) => new Date(occurred_at).toJSON()),
+    Array(6).fill("2024-03-01T08:30:00.000Z"),
+  );
+};
+exports.corrections.options = { timezoneId: "Europe/Berlin" };
+
+exports.offering = async (user) => {
+  const { page } = user;
+  const offers = (units) => user.sees(new RegExp(`^Can be ordered${units}$`));
+  await user.api("PUT", "/v1/stock-settings", { low_stock: 1 });
+  await create(user, 1, "Teapot", 2);
+  await create(user, 2, "Kettle");
+  await user.signIn();
+
+  // Neither of the shop's settings undoes the other.
+  await user.open("inventory");
+  await user.press("Set safety stock");
+  await user.api("PUT", "/v1/stock-settings", { low_stock: 4 });
+  await user.confirm("Save", { "Units to keep back": 2 });
+  await user.sees("Stock is low at 4 units");
+  await user.row(/Teapot.*Sold out.*2 kept back/).waitFor();
+  await user.press("Change threshold");
+  await user.confirm("Save", { "Stock is low at": 3 });
+  await user.sees("Stock is low at 3 units");
+  await user.sees("Safety stock is 2 units");
+
+  // A variant's own 0 is not the same as an empty field.
+  await user.link("Teapot").click();
+  await offers(0);
+  await user.press("Settings");
+  await user.confirm("Save", { "Safety stock": 0 });
+  await offers(2);
+  await user.press("Settings");
+  await user.confirm("Save", { "Safety stock": "" });
+  await offers(0);
+
+  await user.open("inventory/stock/P-2");
+  await user.press("Settings");
+  await user.dialog.getByLabel("Preorder").check();
+  await page.getByLabel("Expected on").fill("2150-03-01");
+  await user.confirm("Save", { "Backorder limit": 20 });
+  await offers(20);
+  await user.sees("A delivery is expected on Mar 1, 2150.");
+
+  // A delivery arrives while the dialog is open, and saving it does not open the preorders again.
+  await user.order("P-2", 20);
+  await user.press("Settings");
+  assert.equal(await page.getByLabel("Expected on").inputValue(), "2150-03-01");
+  await user.audit();
+  await user.api("POST", "/v1/stock/P-2/adjustments", { delta: 15 });
+  await page.getByLabel("Expected on").fill("2024-03-01");
+  await user.confirm("Save");
+  await user.sees("A delivery was expected on Mar 1, 2024.");
+  await user.sees(/^Preorder limit: 5$/);
+  await offers(0);
+};
+exports.offering.options = { timezoneId: "America/Los_Angeles" };

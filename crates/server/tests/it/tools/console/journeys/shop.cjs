@@ -501,17 +501,17 @@ exports.inventory = async (user) => {
 
   await user.link("Reservations").click();
   await user.sees(/^in 1\d min/, user.row("TENT-1"));
-  await user.press("Release");
+  await user.press("Give up cart");
   await user.dialog.waitFor();
   await user.api("PATCH", `/v1/reservations/${cart.id}`, {
     lines: [{ sku: "TENT-1", quantity: 3 }],
   });
-  await user.press("Release", user.dialog);
+  await user.press("Give up cart", user.dialog);
   await user.sees("The reservation has changed", user.dialog);
   await user.confirm("Cancel");
-  await user.press("Release");
-  await user.confirm("Release");
-  await user.sees("Released", user.row("TENT-1"));
+  await user.press("Give up cart");
+  await user.confirm("Give up cart");
+  await user.sees("Expired", user.row("TENT-1"));
   await user.link("TENT-1").click();
   await user.sees("+10", user.row(HOSTILE));
   await user.audit();
