@@ -25,6 +25,10 @@ pub enum Breach {
     Reserved,
     /// The same holds for `confirmed`.
     Confirmed,
+    /// The same holds for a SKU's backorder limit, which deliveries lower if it is a preorder allotment.
+    BackorderLimit,
+    /// A SKU without its own safety stock has the shop's, once that has been applied.
+    SafetyStock,
     /// The versions of a SKU's movements run from its opening balance to the version of its row, without a gap.
     Versions,
     /// No quantity is negative, and a SKU is short only if a reported fact has declared it.
@@ -57,6 +61,8 @@ impl Breach {
             Self::OnHand => "on_hand",
             Self::Reserved => "reserved",
             Self::Confirmed => "confirmed",
+            Self::BackorderLimit => "backorder_limit",
+            Self::SafetyStock => "safety_stock",
             Self::Oversold => "oversold",
             Self::Versions => "versions",
             Self::Bounds => "bounds",
@@ -76,6 +82,8 @@ impl Breach {
             Self::OnHand,
             Self::Reserved,
             Self::Confirmed,
+            Self::BackorderLimit,
+            Self::SafetyStock,
             Self::Oversold,
             Self::Versions,
             Self::Bounds,

@@ -42,6 +42,8 @@ pub enum Action {
         ttl: Duration,
         /// The caller's name for the reservation.
         reference: Option<String>,
+        /// Whether the cart may take the safety stock.
+        use_safety_stock: bool,
     },
     /// Takes a reservation one step further.
     Update {
@@ -105,6 +107,8 @@ pub enum Step {
         ttl: Option<Duration>,
         /// Longest lifetime since the creation.
         longest: Duration,
+        /// Whether the lines may grow into the safety stock.
+        use_safety_stock: bool,
     },
     /// See [`Confirm`](crate::Confirm).
     Confirm {
@@ -300,9 +304,9 @@ impl Batch {
         })
     }
 
-    /// Whether the default low-stock threshold has to be read, given the rows of the batch. A sale never needs it.
+    /// Whether the shop's [defaults](crate::Defaults) have to be read, given the rows of the batch. A sale never needs them.
     #[must_use]
-    pub fn needs_default_low_stock(&self, rows: &[StockRow]) -> bool {
+    pub fn needs_defaults(&self, rows: &[StockRow]) -> bool {
         let lacks_row = LazyCell::new(|| rows.len() < self.skus().len());
         self.commands.iter().any(|command| match &command.action {
             Action::Reserve { .. } => false,

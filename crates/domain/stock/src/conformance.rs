@@ -241,6 +241,7 @@ impl Subject {
                 name,
                 priority,
                 sellable: true,
+                public: false,
             };
             Locations::new(&self.store)
                 .put(&location)
@@ -255,6 +256,7 @@ impl Subject {
             name: code.to_uppercase(),
             priority: -1,
             sellable,
+            public: false,
         };
         let (_, is_new) = Locations::new(&self.store).put(&location).await?;
         Ok(is_new)

@@ -12,6 +12,8 @@ mod hold;
 mod identity;
 mod levels;
 mod lot;
+mod preorder;
+mod settings;
 mod tracking;
 mod update;
 
@@ -29,7 +31,8 @@ use crate::model::{
     Refusal, Reservation, State, StockRow, Units,
 };
 use crate::request::Count;
-use hold::Cart;
+use crate::threshold::Defaults;
+use hold::{Cart, SafetyStock};
 
 /// The topic of stock changes on the change feed: adjustments, and changes of the [`Level`].
 pub const TOPIC: &str = "stock";
@@ -50,8 +53,8 @@ pub struct View {
     pub uncounted: BTreeSet<String>,
     /// The stored locations, if [`Batch::needs_locations`]. The default one need not be among them.
     pub locations: Vec<Location>,
-    /// The threshold of SKUs without their own, if [`Batch::needs_default_low_stock`].
-    pub default_low_stock: i64,
+    /// The settings of SKUs without their own, if [`Batch::needs_defaults`].
+    pub defaults: Defaults,
     /// The reservations of [`Batch::reservations`], after [`Reservation::follow_renames`].
     pub reservations: Vec<Reservation>,
     /// The history of each of [`Batch::counts_with_history`].
@@ -211,7 +214,7 @@ struct Decider {
     /// The codes of the sellable locations, by priority.
     locations: Vec<String>,
     unsellable: Vec<String>,
-    default_low_stock: i64,
+    defaults: Defaults,
     reservations: HashMap<Uuid, Reservation>,
     histories: Vec<CountHistory>,
     known: HashMap<(String, String, String), ([u8; 32], Outcome)>,
@@ -229,7 +232,7 @@ impl Decider {
             rows,
             uncounted,
             locations,
-            default_low_stock,
+            defaults,
             reservations,
             histories,
             known,
@@ -266,7 +269,7 @@ impl Decider {
             uncounted,
             locations: codes(sellable),
             unsellable: codes(unsellable),
-            default_low_stock,
+            defaults,
             histories,
             reservations: reservations.into_iter().map(|r| (r.id, r)).collect(),
             known: known.collect(),
@@ -309,6 +312,7 @@ impl Decider {
     }
 
     fn decide(&mut self, action: &Action) -> Outcome {
+        let first_movement = self.plan.movements.len();
         let decided = match action {
             Action::Reserve {
                 id,
@@ -316,6 +320,7 @@ impl Decider {
                 locations,
                 ttl,
                 reference,
+                use_safety_stock,
             } => {
                 let reference = reference.as_deref();
                 self.reserve(
@@ -324,6 +329,7 @@ impl Decider {
                         lines,
                         locations,
                         reference,
+                        safety_stock: SafetyStock::usable_if(*use_safety_stock),
                     },
                     *ttl,
                 )
@@ -340,7 +346,9 @@ impl Decider {
             Action::SetComponents { sku, components } => self.set_components(sku, components),
             Action::Rename { from, to, bundles } => self.rename(from, to.as_deref(), bundles),
         };
-        decided.unwrap_or_else(Outcome::Refused)
+        let mut outcome = decided.unwrap_or_else(Outcome::Refused);
+        self.lower_allotments(first_movement, &mut outcome);
+        outcome
     }
 
     /// Returns [`Outcome::Unexpanded`] if the batch has not asked for all components of the bundles among `skus`.
@@ -388,7 +396,7 @@ impl Decider {
         }
         let row = slot
             .now
-            .get_or_insert_with(|| new_row(sku, self.now, self.default_low_stock));
+            .get_or_insert_with(|| new_row(sku, self.now, self.defaults));
         row.version += 1;
         row.updated_at = self.now;
         row.backorder_limit += entry.limit_delta;
@@ -440,7 +448,7 @@ impl Decider {
     fn row_or_new(&self, sku: &str) -> StockRow {
         self.row(sku)
             .cloned()
-            .unwrap_or_else(|| new_row(sku, self.now, self.default_low_stock))
+            .unwrap_or_else(|| new_row(sku, self.now, self.defaults))
     }
 
     fn into_plan(self, keep: Duration) -> Plan {
@@ -512,9 +520,10 @@ fn is_repeatable(current: i64, if_version: Option<i64>) -> bool {
 }
 
 /// The row of a SKU before its first movement.
-fn new_row(sku: &str, now: Timestamp, low_stock: i64) -> StockRow {
+fn new_row(sku: &str, now: Timestamp, defaults: Defaults) -> StockRow {
     StockRow {
-        low_stock,
+        low_stock: defaults.low_stock,
+        safety_stock: defaults.safety_stock,
         sku: sku.to_owned(),
         updated_at: now,
         ..StockRow::default()

@@ -113,6 +113,9 @@ pub enum Invalid {
     /// The threshold is negative or too large.
     #[error("a threshold must be from 0 to 1000000000000 units")]
     Threshold,
+    /// The safety stock is out of bounds.
+    #[error("the safety stock must be from 0 to 1000000000000 units")]
+    SafetyStock,
     /// The retention is shorter than [`MIN_RETENTION`](crate::MIN_RETENTION).
     #[error("the ledger must be kept for at least 45 days")]
     Retention,

@@ -50,4 +50,4 @@ pub use stock::{
     COUNT_CHUNK, Counted, MIGRATIONS, Page, ReservationCursor, ReservationFilter, Stock,
 };
 pub use strategy::Strategy;
-pub use threshold::{DefaultThreshold, Threshold};
+pub use threshold::{DefaultThreshold, Defaults, Threshold};

@@ -16,13 +16,13 @@ use crate::request::{check_location, is_text};
 pub const MAX_LOCATION_NAME: usize = 200;
 
 pub(crate) const LIST: &str =
-    "SELECT code, name, priority, sellable FROM stanchion_stock.locations";
+    "SELECT code, name, priority, sellable, public FROM stanchion_stock.locations";
 const LOCK: &str = "SELECT 1
     FROM pg_advisory_xact_lock(hashtextextended('stanchion locations', 0)) --? postgres";
 const LOCK_ONE: &str = "SELECT 1 FROM stanchion_stock.locations WHERE code = $1
     FOR UPDATE --? postgres";
-const PUT: &str = "INSERT INTO stanchion_stock.locations (code, name, priority, sellable) VALUES ($1, $2, $3, $4)
-    ON CONFLICT (code) DO UPDATE SET name = excluded.name, priority = excluded.priority, sellable = excluded.sellable";
+const PUT: &str = "INSERT INTO stanchion_stock.locations (code, name, priority, sellable, public) VALUES ($1, $2, $3, $4, $5)
+    ON CONFLICT (code) DO UPDATE SET name = excluded.name, priority = excluded.priority, sellable = excluded.sellable, public = excluded.public";
 const IMPORTED_NAMES: &str =
     "SELECT code, imported_name FROM stanchion_stock.locations WHERE imported_name IS NOT NULL";
 const SET_IMPORTED_NAME: &str = "UPDATE stanchion_stock.locations SET imported_name = $2 WHERE code = $1 AND imported_name IS NULL";
@@ -42,6 +42,8 @@ pub struct LocationEdit {
     pub priority: Option<i32>,
     /// A new location is sellable by default.
     pub sellable: Option<bool>,
+    /// A new location is not public by default.
+    pub public: Option<bool>,
 }
 
 impl From<&Location> for LocationEdit {
@@ -51,6 +53,7 @@ impl From<&Location> for LocationEdit {
             name: location.name.clone(),
             priority: Some(location.priority),
             sellable: Some(location.sellable),
+            public: Some(location.public),
         }
     }
 }
@@ -107,12 +110,16 @@ impl Locations {
             name: edit.name,
             priority: edit.priority.unwrap_or(priority),
             sellable: edit.sellable.unwrap_or(sellable),
+            public: edit
+                .public
+                .unwrap_or(current.is_some_and(|known| known.public)),
         };
         let put = Query::new("stock_put_location", PUT)
             .bind(new.code.clone())
             .bind(new.name.clone())
             .bind(new.priority)
-            .bind(new.sellable);
+            .bind(new.sellable)
+            .bind(new.public);
         if !is_new && new.sellable != sellable {
             let lock = Query::new("stock_lock_location", LOCK_ONE).bind(new.code.clone());
             lock.run_in(&mut tx, |_| Ok(())).await?;
@@ -199,5 +206,6 @@ pub(crate) fn location(row: &Row<'_>) -> Result<Location, StoreError> {
         name: row.lossy_text("name")?,
         priority: row.get("priority")?,
         sellable: row.get("sellable")?,
+        public: row.get("public")?,
     })
 }

@@ -31,6 +31,8 @@ pub struct Reserve {
     pub ttl: Option<Duration>,
     /// A name by which the reservation can be found, with 1 to [`MAX_REFERENCE`] characters. It need not be unique.
     pub reference: Option<String>,
+    /// Whether the cart may take the [safety stock](StockRow::safety_stock), for example at a till, where the customer has the unit in hand.
+    pub use_safety_stock: bool,
     /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,
 }
@@ -44,6 +46,8 @@ pub struct Amend {
     pub locations: Option<Vec<String>>,
     /// The lifetime of a held reservation from now on; `None` keeps the expiry. It ends [`StockConfig::longest_ttl`] after the creation at the latest.
     pub ttl: Option<Duration>,
+    /// As [`Reserve::use_safety_stock`], for the units that this change adds.
+    pub use_safety_stock: bool,
     /// The required version of the reservation.
     pub if_version: Option<i64>,
     /// The caller's idempotency key.
@@ -177,6 +181,16 @@ pub struct Configure {
     pub backorder_limit: Option<i64>,
     /// Whether the limit returns to 0, as if it had never been set. `backorder_limit` overrides it.
     pub resets_backorder_limit: bool,
+    /// The SKU's own [safety stock](StockRow::safety_stock), 0 to [`MAX_ON_HAND`].
+    pub safety_stock: Option<i64>,
+    /// Whether the SKU follows the default safety stock again. `safety_stock` overrides it.
+    pub resets_safety_stock: bool,
+    /// See [`StockRow::preorder`].
+    pub preorder: Option<bool>,
+    /// See [`StockRow::restock_expected_at`].
+    pub restock_expected_at: Option<Timestamp>,
+    /// Whether to remove that date. `restock_expected_at` overrides it.
+    pub resets_restock_expected_at: bool,
     /// The required version of the row.
     pub if_version: Option<i64>,
     /// The caller's idempotency key.
@@ -192,6 +206,7 @@ impl Reserve {
             locations: Vec::new(),
             ttl: None,
             reference: None,
+            use_safety_stock: false,
             key: None,
         }
     }
@@ -262,6 +277,9 @@ impl Configure {
             |value: Option<i64>, max| value.is_none_or(|value| (0..=max).contains(&value));
         if !is_within(self.low_stock, MAX_ON_HAND) {
             return Err(Invalid::Threshold);
+        }
+        if !is_within(self.safety_stock, MAX_ON_HAND) {
+            return Err(Invalid::SafetyStock);
         }
         let is_right = is_within(self.backorder_limit, MAX_QUANTITY);
         is_right.then_some(()).ok_or(Invalid::BackorderLimit)

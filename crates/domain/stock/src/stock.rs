@@ -47,6 +47,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "authors",
             sql: include_str!("../migrations/sqlite/0002_authors.sql"),
         },
+        Migration {
+            version: 3,
+            name: "safety_stock",
+            sql: include_str!("../migrations/sqlite/0003_safety_stock.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -58,6 +63,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 2,
             name: "authors",
             sql: include_str!("../migrations/postgres/0002_authors.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "safety_stock",
+            sql: include_str!("../migrations/postgres/0003_safety_stock.sql"),
         },
     ],
 };
@@ -193,6 +203,7 @@ impl Stock {
             locations: reserve.locations,
             ttl,
             reference: reserve.reference,
+            use_safety_stock: reserve.use_safety_stock,
         };
         reservation(self.decide(action, reserve.key, tx).await?)
     }
@@ -207,6 +218,7 @@ impl Stock {
         lines: Lines,
         locations: Vec<String>,
         held: Option<Reservation>,
+        use_safety_stock: bool,
     ) -> Result<Vec<Short>, StockError> {
         let ttl = self.config().default_ttl;
         let longest = self.config().longest_ttl;
@@ -218,6 +230,7 @@ impl Stock {
                     locations: None,
                     ttl: None,
                     longest,
+                    use_safety_stock,
                 },
                 if_version: None,
             },
@@ -227,6 +240,7 @@ impl Stock {
                 locations,
                 ttl,
                 reference: None,
+                use_safety_stock,
             },
         };
         let mut command = Command::new(action, None);
@@ -273,7 +287,7 @@ impl Stock {
         row(self.decide(Action::Transfer(transfer), key, tx).await?)
     }
 
-    /// Sets the low-stock threshold and the backorder limit of a SKU. Values that it has already cause no movement.
+    /// Changes a SKU's settings, such as its backorder limit. Values that it has already cause no movement.
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::IsBundle`] or [`Refusal::KeyReused`]; otherwise as for

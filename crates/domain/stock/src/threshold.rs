@@ -1,6 +1,6 @@
-//! The low-stock threshold of SKUs that have none of their own.
+//! The low-stock threshold and the safety stock of SKUs that have none of their own.
 //!
-//! Each row has a copy of it. A sale therefore reads nothing but its rows, and the level of a row changes only with its version, which is
+//! Each row has a copy of both. A sale therefore reads nothing but its rows, and the level of a row changes only with its version, which is
 //! what the change feed announces. In return, a new default has to be copied to all rows.
 
 use std::time::Duration;
@@ -12,13 +12,17 @@ use crate::error::{Invalid, StockError};
 use crate::model::{MAX_ON_HAND, StockRow};
 use crate::stock::Stock;
 
-pub(crate) const VALUE: &str = "SELECT low_stock FROM stanchion_stock.settings WHERE id = 1";
+pub(crate) const VALUE: &str =
+    "SELECT low_stock, safety_stock FROM stanchion_stock.settings WHERE id = 1";
 const GET: &str =
-    "SELECT low_stock, version, is_applied, coalesce(recheck_at <= now(), false) AS is_due
+    "SELECT low_stock, safety_stock, version, is_applied, coalesce(recheck_at <= now(), false) AS is_due
     FROM stanchion_stock.settings WHERE id = 1";
-const SET: &str = "INSERT INTO stanchion_stock.settings AS s (id, low_stock, version, is_applied, recheck_at) VALUES (1, $1, 1, false, now() + $2)
-    ON CONFLICT (id) DO UPDATE SET low_stock = excluded.low_stock, version = s.version + 1, is_applied = false, recheck_at = excluded.recheck_at
-    WHERE s.low_stock <> excluded.low_stock";
+/// Repeating a safety stock copies it again, because release 0.2 creates rows without it.
+const SET: &str = "INSERT INTO stanchion_stock.settings AS s (id, low_stock, safety_stock, version, is_applied, recheck_at)
+    VALUES (1, $1, coalesce($3, 0), 1, false, now() + $2)
+    ON CONFLICT (id) DO UPDATE SET low_stock = excluded.low_stock, safety_stock = coalesce($3, s.safety_stock),
+        version = s.version + 1, is_applied = false, recheck_at = excluded.recheck_at
+    WHERE s.low_stock <> excluded.low_stock OR s.safety_stock <> $3 OR ($3 IS NOT NULL AND s.is_applied)";
 const FINISH: &str = "UPDATE stanchion_stock.settings SET is_applied = true, recheck_at = CASE WHEN $2 THEN NULL ELSE recheck_at END
     WHERE id = 1 AND version = $1";
 
@@ -27,7 +31,16 @@ const CHUNK: u32 = 200;
 /// Time after a change at which the rows are checked again. A transaction that has read the old default may add its row in between.
 const RECHECK_DELAY: Duration = Duration::from_secs(60);
 
-/// The default low-stock threshold in a database with the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
+/// The settings of SKUs that have none of their own.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Defaults {
+    /// See [`StockRow::low_stock`].
+    pub low_stock: i64,
+    /// See [`StockRow::safety_stock`].
+    pub safety_stock: i64,
+}
+
+/// The default low-stock threshold and safety stock in a database with the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct DefaultThreshold {
     store: Store,
@@ -37,9 +50,9 @@ pub struct DefaultThreshold {
 /// The state of a [`DefaultThreshold`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Threshold {
-    /// Largest number of available units that is announced as low.
-    pub low_stock: i64,
-    /// Whether it has reached the existing SKUs.
+    /// The stored values.
+    pub defaults: Defaults,
+    /// Whether they have reached the existing SKUs.
     pub is_applied: bool,
     version: i64,
     is_recheck_due: bool,
@@ -55,31 +68,35 @@ impl DefaultThreshold {
         }
     }
 
-    /// Reads the default, which is 0 until it is set.
+    /// Reads the defaults, which are 0 until they are set.
     ///
     /// # Errors
     /// [`StockError::Store`].
     pub async fn get(&self) -> Result<Threshold, StockError> {
         let stored = Query::new("stock_default_threshold", GET).read(&self.store, threshold);
         Ok(stored.await?.pop().unwrap_or(Threshold {
-            low_stock: 0,
+            defaults: Defaults::default(),
             is_applied: true,
             version: 0,
             is_recheck_due: false,
         }))
     }
 
-    /// Stores a new default. New SKUs get it at once, and existing ones from [`DefaultThreshold::apply`].
+    /// Stores new defaults; `None` keeps the safety stock. New SKUs get them at once, and existing ones from [`DefaultThreshold::apply`].
     ///
     /// # Errors
     /// [`StockError::Invalid`] or [`StockError::Store`].
-    pub async fn set(&self, low_stock: i64) -> Result<(), StockError> {
+    pub async fn set(&self, low_stock: i64, safety_stock: Option<i64>) -> Result<(), StockError> {
         if !(0..=MAX_ON_HAND).contains(&low_stock) {
             return Err(Invalid::Threshold.into());
         }
+        if safety_stock.is_some_and(|units| !(0..=MAX_ON_HAND).contains(&units)) {
+            return Err(Invalid::SafetyStock.into());
+        }
         let set = Query::new("stock_set_default_threshold", SET)
             .bind(low_stock)
-            .bind_duration(RECHECK_DELAY);
+            .bind_duration(RECHECK_DELAY)
+            .bind(safety_stock);
         Ok(set.execute(&self.store).await?)
     }
 
@@ -95,10 +112,15 @@ impl DefaultThreshold {
         if default.is_applied && !default.is_recheck_due {
             return Ok(());
         }
+        let Defaults {
+            low_stock,
+            safety_stock,
+        } = default.defaults;
         let is_outdated = |row: &StockRow| {
-            !row.has_own_low_stock
-                && row.components.is_empty()
-                && row.low_stock != default.low_stock
+            let has_old_threshold = !row.has_own_low_stock && row.low_stock != low_stock;
+            let has_old_safety_stock =
+                !row.has_own_safety_stock && row.safety_stock != safety_stock;
+            row.components.is_empty() && (has_old_threshold || has_old_safety_stock)
         };
         let mut after = String::new();
         let mut is_complete = true;
@@ -126,9 +148,16 @@ impl DefaultThreshold {
     }
 }
 
+pub(crate) fn defaults(row: &Row<'_>) -> Result<Defaults, StoreError> {
+    Ok(Defaults {
+        low_stock: row.get("low_stock")?,
+        safety_stock: row.get("safety_stock")?,
+    })
+}
+
 fn threshold(row: &Row<'_>) -> Result<Threshold, StoreError> {
     Ok(Threshold {
-        low_stock: row.get("low_stock")?,
+        defaults: defaults(row)?,
         is_applied: row.get("is_applied")?,
         version: row.get("version")?,
         is_recheck_due: row.get("is_due")?,

@@ -4,10 +4,12 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{Catalog, CatalogError, FoundVariant, Status, VariantFields};
-use stanchion_stock::{Level, Line, Stock, StockRow};
+use stanchion_kernel::Timestamp;
+use stanchion_stock::{Level, Line, Location, Stock, StockRow};
 use utoipa::ToSchema;
 
-/// Stock level of a SKU as shoppers see it, without counts. The values are ordered from worst to best.
+/// Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as available. The values
+/// are ordered from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Availability {
@@ -106,22 +108,79 @@ impl Supply {
 
     /// Returns whether one unit of a variant can be ordered now.
     pub(crate) fn exact(&self, variant: &VariantFields) -> Availability {
-        self.for_quantity(variant, 1)
+        self.for_quantity(variant, 1, None)
     }
 
     /// Returns whether a new cart could reserve this quantity of a variant. It must be at most
     /// [`MAX_QUANTITY`](stanchion_stock::MAX_QUANTITY).
-    pub(crate) fn can_order(&self, found: &FoundVariant, quantity: i64) -> bool {
+    pub(crate) fn can_order(
+        &self,
+        found: &FoundVariant,
+        quantity: i64,
+        location: Option<&Location>,
+    ) -> bool {
         found.status() == Status::Active
-            && self.for_quantity(&found.variant.fields, quantity) != Availability::SoldOut
+            && self.for_quantity(&found.variant.fields, quantity, location) != Availability::SoldOut
     }
 
-    fn for_quantity(&self, variant: &VariantFields, quantity: i64) -> Availability {
-        self.worst(&variant.sku, variant.track_stock, |row, each| match row {
-            Some(row) if row.available() >= each * quantity => row.level().into(),
-            Some(row) if row.orderable() >= each * quantity => Availability::Backorder,
-            _ => Availability::SoldOut,
+    /// Returns the level for a cart with this quantity. A cart that is restricted to a `location` cannot backorder.
+    pub(crate) fn for_quantity(
+        &self,
+        variant: &VariantFields,
+        quantity: i64,
+        location: Option<&Location>,
+    ) -> Availability {
+        if location.is_some_and(|location| !location.sellable) {
+            return Availability::SoldOut;
+        }
+        self.worst(&variant.sku, variant.track_stock, |row, each| {
+            let Some(row) = row else {
+                return Availability::SoldOut;
+            };
+            let (in_stock, backorderable) = match location {
+                Some(location) => (row.offerable_at(&location.code), 0),
+                None => (row.offerable_from_stock(), row.backorderable()),
+            };
+            let wanted = each * quantity;
+            if wanted > in_stock + backorderable {
+                Availability::SoldOut
+            } else if wanted > in_stock {
+                Availability::Backorder
+            } else if in_stock <= row.low_stock {
+                Availability::Low
+            } else {
+                Availability::InStock
+            }
         })
+    }
+
+    /// Returns the largest quantity that a new cart could hold; `None` if there is no limit.
+    pub(crate) fn offerable(&self, found: &FoundVariant) -> Option<i64> {
+        let variant = &found.variant.fields;
+        if found.status() != Status::Active || self.has_archived_component(&variant.sku) {
+            return Some(0);
+        }
+        self.counted_parts(&variant.sku, variant.track_stock)
+            .map(|(row, each)| row.map_or(0, StockRow::offerable) / each.max(1))
+            .min()
+    }
+
+    /// Returns when a variant on backorder should be in stock again. A bundle waits for the last of its missing components, so it has no
+    /// date unless each of them has one after `now`.
+    pub(crate) fn restock_expected_at(
+        &self,
+        variant: &VariantFields,
+        now: Timestamp,
+    ) -> Option<Timestamp> {
+        let mut latest = None;
+        for (row, each) in self.counted_parts(&variant.sku, variant.track_stock) {
+            let row = row?;
+            if row.offerable_from_stock() < each {
+                let expected = row.restock_expected_at.filter(|at| *at > now)?;
+                latest = latest.max(Some(expected));
+            }
+        }
+        latest
     }
 
     /// Like [`Supply::exact`], but as if a bundle needed one unit of each component. It changes only when the feed announces a level, so
@@ -154,13 +213,22 @@ impl Supply {
         if self.has_archived_component(sku) {
             return Availability::SoldOut;
         }
-        if track_stock && self.components(sku).next().is_none() {
-            return level(self.row(sku), 1);
-        }
-        let levels = self
-            .counted_components(sku)
-            .map(|component| level(self.row(&component.sku), component.quantity));
-        levels.min().unwrap_or(Availability::InStock)
+        self.counted_parts(sku, track_stock)
+            .map(|(row, each)| level(row, each))
+            .min()
+            .unwrap_or(Availability::InStock)
+    }
+
+    /// Lists the rows that one unit of a variant draws on, each with its quantity: the variant's own row, or those of its components.
+    fn counted_parts(
+        &self,
+        sku: &str,
+        track_stock: bool,
+    ) -> impl Iterator<Item = (Option<&StockRow>, i64)> {
+        let has_own_units = track_stock && self.components(sku).next().is_none();
+        self.counted_components(sku)
+            .map(|component| (self.row(&component.sku), component.quantity))
+            .chain(has_own_units.then(|| (self.row(sku), 1)))
     }
 
     fn has_archived_component(&self, sku: &str) -> bool {

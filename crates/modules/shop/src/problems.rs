@@ -518,6 +518,7 @@ fn not_valid(invalid: &Invalid) -> Problem {
         Invalid::Reason => "/reason".to_owned(),
         Invalid::Reference => "/reference".to_owned(),
         Invalid::Threshold => "/low_stock".to_owned(),
+        Invalid::SafetyStock => "/safety_stock".to_owned(),
         Invalid::BackorderLimit => "/backorder_limit".to_owned(),
         Invalid::Locations => "/locations".to_owned(),
         Invalid::LocationName => "/name".to_owned(),

@@ -77,16 +77,20 @@ impl Sales {
         &self.locations
     }
 
-    /// Returns the default low-stock threshold, for reads.
+    /// Returns the default low-stock threshold and safety stock, for reads.
     pub fn default_threshold(&self) -> DefaultThreshold {
         DefaultThreshold::new(&self.products.host().store, &self.stock)
     }
 
-    /// Sets the default low-stock threshold, and starts to apply it.
-    pub async fn set_default_threshold(&self, low_stock: i64) -> Result<(), ShopError> {
+    /// Sets the default low-stock threshold and, unless it is `None`, the default safety stock. Starts to apply them.
+    pub async fn set_default_threshold(
+        &self,
+        low_stock: i64,
+        safety_stock: Option<i64>,
+    ) -> Result<(), ShopError> {
         self.products.check_writable()?;
         let default = self.default_threshold();
-        default.set(low_stock).await?;
+        default.set(low_stock, safety_stock).await?;
         if let Ok(Err(error)) = tokio::time::timeout(APPLY_TIME, default.apply()).await {
             tracing::debug!(%error, "leaving the default threshold to the background task");
         }
@@ -119,7 +123,7 @@ impl Sales {
         self.change(Change::Transfer(transfer)).await
     }
 
-    /// Sets the low-stock threshold and the backorder limit. Otherwise like [`Sales::adjust`].
+    /// Changes a SKU's settings. Otherwise like [`Sales::adjust`].
     pub async fn configure(&self, configure: Configure) -> Result<StockRow, ShopError> {
         self.change(Change::Configure(configure)).await
     }
@@ -186,6 +190,7 @@ impl Sales {
         self.check_for_sale(
             &reserve.lines,
             &reserve.locations,
+            reserve.use_safety_stock,
             None,
             reserve.key.as_ref(),
         )
@@ -200,8 +205,14 @@ impl Sales {
     pub async fn amend(&self, id: Uuid, amend: Amend) -> Result<Reservation, ShopError> {
         self.products.check_writable()?;
         if let Some(lines) = &amend.lines {
-            self.check_for_sale(lines, &[], Some(id), amend.key.as_ref())
-                .await?;
+            self.check_for_sale(
+                lines,
+                &[],
+                amend.use_safety_stock,
+                Some(id),
+                amend.key.as_ref(),
+            )
+            .await?;
         }
         Ok(self.stock.amend(id, amend, None).await?)
     }
@@ -329,8 +340,16 @@ impl Sales {
             quantity: line.quantity,
         });
         let all = Lines::new(all.collect()).map_err(|error| StockError::Invalid(error.into()))?;
-        self.check_for_sale(paid.unwrap_or(&all), &cart.locations, None, key)
-            .await?;
+        // The customer has paid.
+        let use_safety_stock = true;
+        self.check_for_sale(
+            paid.unwrap_or(&all),
+            &cart.locations,
+            use_safety_stock,
+            None,
+            key,
+        )
+        .await?;
         Ok(attempt(false).await?)
     }
 
@@ -361,6 +380,7 @@ impl Sales {
         &self,
         lines: &Lines,
         locations: &[String],
+        use_safety_stock: bool,
         id: Option<Uuid>,
         key: Option<&IdempotencyKey>,
     ) -> Result<(), ShopError> {
@@ -411,7 +431,7 @@ impl Sales {
         if let Ok(servable) = Lines::new(servable) {
             let short = self
                 .stock
-                .shortages(servable, locations.to_vec(), held)
+                .shortages(servable, locations.to_vec(), held, use_safety_stock)
                 .await?;
             let status = Some(Status::Active);
             unserved.extend(

@@ -170,6 +170,7 @@ async fn add_locations(shop: &Products) -> Result<(), ShopError> {
                 name,
                 priority: Some(priority),
                 sellable: Some(true),
+                public: None,
             })
             .await?;
     }
@@ -308,6 +309,7 @@ async fn add_orders(stock: &Stock, variants: &[(&Product, &Variant)]) -> Result<
                 ttl: None,
                 reference: filter.reference,
                 key: None,
+                use_safety_stock: false,
             };
             stock.reserve(reserve, None).await?
         };

@@ -28,10 +28,13 @@ const STRICT: [&str; 7] = [
     "/v1/webhooks/{name}",
 ];
 
-/// Fields that responses have gained since 0.2.0, which that release accepts or which a client gets only on request.
-const HARMLESS_TO_0_2: [(&str, &str); 3] = [
+/// Fields that responses have gained since 0.2.0, which that release accepts or which a client gets only on request, or after
+/// setting them.
+const HARMLESS_TO_0_2: [(&str, &str); 5] = [
     ("/v1/limits/{name}", "/quota"),
+    ("/v1/locations/{code}", "/public"),
     ("/v1/products/{product}", "/variants/*/lowest_prior_price"),
+    ("/v1/stock-settings", "/safety_stock"),
     ("/v1/variants/{id}", "/lowest_prior_price"),
 ];
 

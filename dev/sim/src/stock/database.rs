@@ -16,7 +16,7 @@ use stanchion_kernel::Uuid;
 use stanchion_stock::backend::{DueSearch, RowLock};
 use stanchion_stock::command::{Action, Batch};
 use stanchion_stock::decide::{Plan, View};
-use stanchion_stock::{Location, Outcome, Reservation, StockRow};
+use stanchion_stock::{Defaults, Location, Outcome, Reservation, StockRow};
 use stanchion_store::StoreError;
 
 use crate::lock;
@@ -113,10 +113,11 @@ impl Database {
             name: code.to_owned(),
             priority,
             sellable: code != DAMAGED,
+            public: false,
         });
         let view = View {
             now: at,
-            default_low_stock: 0,
+            defaults: Defaults::default(),
             locations: locations.filter(|_| batch.needs_locations(&rows)).collect(),
             rows,
             histories: tables.histories(batch, at),
@@ -240,7 +241,8 @@ impl Database {
         let at = self.time.now();
         let row = self.row(&line.sku);
         let Some(row) = row.filter(|row| {
-            row.available() - line.quantity > row.low_stock && row.elsewhere.is_empty()
+            row.available() - line.quantity > row.low_stock + row.safety_stock
+                && row.elsewhere.is_empty()
         }) else {
             return Ok(None);
         };

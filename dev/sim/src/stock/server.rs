@@ -189,6 +189,7 @@ async fn serve(stock: &Stock, request: Request) -> Response {
                         ttl,
                         reference,
                         key,
+                        use_safety_stock: false,
                     },
                     None,
                 )
@@ -239,6 +240,7 @@ async fn update(
                 ttl,
                 if_version,
                 key,
+                use_safety_stock: false,
             };
             stock.amend(id, amend, None).await
         }

@@ -304,6 +304,7 @@ impl Workload {
             locations: None,
             ttl: is_extended.then(|| Duration::from_micros(self.ttl_us())),
             longest: LONGEST_TTL,
+            use_safety_stock: false,
         }
     }
 
@@ -313,6 +314,7 @@ impl Workload {
             locations: Some(self.locations(800)),
             ttl: None,
             longest: LONGEST_TTL,
+            use_safety_stock: false,
         }
     }
 

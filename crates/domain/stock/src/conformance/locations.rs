@@ -228,6 +228,7 @@ pub(super) async fn locations_are_bounded_and_deleted_only_without_units(subject
                 name,
                 priority: 0,
                 sellable: true,
+                public: false,
             })
             .await
     };
@@ -289,6 +290,7 @@ pub(super) async fn concurrent_edits_of_a_location_keep_each_others_fields(subje
             name: "Berlin".to_owned(),
             priority,
             sellable,
+            public: None,
         })
     });
     for result in join_all(puts).await {

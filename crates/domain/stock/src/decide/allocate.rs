@@ -10,15 +10,29 @@ use std::collections::BTreeMap;
 
 use stanchion_kernel::Uuid;
 
+use super::hold::SafetyStock;
 use super::lot::Lot;
 use super::{Decider, Entry};
-use crate::model::{BACKORDER, HeldLine, MovementKind, Reservation, State, StockRow, Units};
+use crate::model::{BACKORDER, HeldLine, MovementKind, Reservation, State, Units};
 
 impl Decider {
     /// Returns the largest number of further units of a SKU that a cart can get from these locations.
-    pub(super) fn obtainable(&self, sku: &str, locations: &[&str], may_backorder: bool) -> i64 {
-        let row = self.row(sku).filter(|_| may_backorder);
-        self.in_stock(sku, locations) + row.map_or(0, StockRow::backorderable)
+    pub(super) fn obtainable(
+        &self,
+        sku: &str,
+        locations: &[&str],
+        may_backorder: bool,
+        safety_stock: SafetyStock,
+    ) -> i64 {
+        let Some(row) = self.row(sku) else { return 0 };
+        let mut units = self.in_stock(sku, locations);
+        if safety_stock == SafetyStock::Kept {
+            units = units.min(row.offerable_from_stock());
+        }
+        if may_backorder {
+            units += row.backorderable();
+        }
+        units
     }
 
     fn in_stock(&self, sku: &str, locations: &[&str]) -> i64 {

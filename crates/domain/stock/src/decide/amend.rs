@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::Decider;
 use super::allocate::Owner;
+use super::hold::SafetyStock;
 use super::update::{check_none_short, exceeding, short_line};
 use crate::model::{HeldLine, Lines, MovementKind, Outcome, Refusal, Reservation, State};
 
@@ -23,6 +24,7 @@ impl Decider {
         reservation: &mut Reservation,
         lines: Option<&Lines>,
         locations: Option<&[String]>,
+        safety_stock: SafetyStock,
     ) -> Result<Option<Outcome>, Refusal> {
         if let Some(locations) = locations {
             self.check_sellable(locations)?;
@@ -31,7 +33,7 @@ impl Decider {
         if let Some(wanted) = lines {
             if reservation.state == State::Confirmed {
                 self.reduce(reservation, wanted)?;
-            } else if let Some(undecided) = self.replace_lines(reservation, wanted)? {
+            } else if let Some(undecided) = self.replace_lines(reservation, wanted, safety_stock)? {
                 return Ok(Some(undecided));
             }
         }

@@ -4,6 +4,7 @@
 //! again. It ignores the other carts, and the first customer to pay gets the tent.
 
 use super::allocate::{Owner, owned};
+use super::hold::SafetyStock;
 use super::update::{check_none_short, exceeding, short_line};
 use super::{Decider, Entry};
 use crate::model::{
@@ -30,7 +31,7 @@ impl Decider {
                 return Err(Refusal::Expired { reservation });
             }
             (State::Expired, _) => self.hold_again(cart, paid)?,
-            (_, Some(paid)) => self.replace_lines(cart, paid)?,
+            (_, Some(paid)) => self.replace_lines(cart, paid, SafetyStock::Usable)?,
             (_, None) => None,
         };
         if undecided.is_some() {
@@ -92,7 +93,9 @@ impl Decider {
             }
         }
         // The other lines are tried in any case, so that the refusal names all short ones.
-        let held = Lines::new(wanted).map_or(Ok(None), |wanted| self.replace_lines(cart, &wanted));
+        let held = Lines::new(wanted).map_or(Ok(None), |wanted| {
+            self.replace_lines(cart, &wanted, SafetyStock::Usable)
+        });
         match held {
             Ok(None) => {}
             Err(Refusal::Insufficient { lines }) => gone.extend(lines),

@@ -22,6 +22,24 @@ pub(super) struct Cart<'a> {
     pub(super) lines: &'a Lines,
     pub(super) locations: &'a [String],
     pub(super) reference: Option<&'a str>,
+    pub(super) safety_stock: SafetyStock,
+}
+
+/// Whether a hold may take the safety stock. A confirmation always may, because its customer has paid.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SafetyStock {
+    Kept,
+    Usable,
+}
+
+impl SafetyStock {
+    pub(super) fn usable_if(is_requested: bool) -> Self {
+        if is_requested {
+            Self::Usable
+        } else {
+            Self::Kept
+        }
+    }
 }
 
 impl Decider {
@@ -52,7 +70,7 @@ impl Decider {
         if let Some(unexpanded) = self.unexpanded(cart.lines.skus()) {
             return Ok(unexpanded);
         }
-        self.hold(id, &[], &mut lines, cart.locations)?;
+        self.hold(id, &[], &mut lines, cart.locations, cart.safety_stock)?;
         let made = held(lines, self.now);
         self.reservations.insert(id, made.clone());
         self.plan.made.push(made.clone());
@@ -64,6 +82,7 @@ impl Decider {
         &mut self,
         cart: &mut Reservation,
         wanted: &Lines,
+        safety_stock: SafetyStock,
     ) -> Result<Option<Outcome>, Refusal> {
         let old = &cart.lines;
         let mut lines = self.expand(old, wanted)?;
@@ -71,7 +90,7 @@ impl Decider {
         if let Some(unexpanded) = self.unexpanded(grown.map(|line| &*line.sku)) {
             return Ok(Some(unexpanded));
         }
-        self.hold(cart.id, old, &mut lines, &cart.locations)?;
+        self.hold(cart.id, old, &mut lines, &cart.locations, safety_stock)?;
         cart.lines = lines;
         Ok(None)
     }
@@ -138,6 +157,7 @@ impl Decider {
         old: &[HeldLine],
         new: &mut [HeldLine],
         listed: &[String],
+        safety_stock: SafetyStock,
     ) -> Result<(), Refusal> {
         // Each part keeps its own units. Those that it no longer needs are spare, so that a customer who replaces the kit with its tent
         // keeps that tent.
@@ -155,7 +175,7 @@ impl Decider {
             }
         }
         let locations = self.candidates(listed, new);
-        let demand = self.demand(new, &spare, &locations, listed.is_empty())?;
+        let demand = self.demand(new, &spare, &locations, listed.is_empty(), safety_stock)?;
         for (sku, lot) in self.allocate(&demand, &locations) {
             spare.entry(sku.to_owned()).or_default().merge(lot);
         }
@@ -182,6 +202,7 @@ impl Decider {
         spare: &BTreeMap<String, Lot>,
         locations: &[&str],
         may_backorder: bool,
+        safety_stock: SafetyStock,
     ) -> Result<BTreeMap<&'a str, i64>, Refusal> {
         let mut demand = BTreeMap::<&str, i64>::new();
         let mut short = Vec::new();
@@ -197,7 +218,8 @@ impl Decider {
             let each = |part: &HeldLine| part.quantity / line.quantity;
             let possible = parts().map(|part| {
                 let sku = &*part.sku;
-                let free = spare(sku) + self.obtainable(sku, locations, may_backorder)
+                let free = spare(sku)
+                    + self.obtainable(sku, locations, may_backorder, safety_stock)
                     - demand.get(sku).unwrap_or(&0);
                 ((own(part) + free) / each(part), sku)
             });

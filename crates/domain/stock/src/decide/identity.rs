@@ -3,11 +3,12 @@
 //! The rules for bundles involve several SKUs. For example, `KIT` must not gain the component `TENT` while `TENT` itself becomes a
 //! bundle. Both commands write the row of `TENT`, because a component counts its bundles, so one of them sees the other.
 
-use super::{Decider, Entry};
+use super::{Decider, Entry, new_row};
 use crate::model::{
     BACKORDER, DEFAULT_LOCATION, FormerSku, Line, MAX_BUNDLES, MovementKind, Outcome, Refusal,
     StockRow, Units,
 };
+use crate::threshold::Defaults;
 
 impl Decider {
     pub(super) fn set_components(
@@ -42,13 +43,13 @@ impl Decider {
             _ => "the components were set",
         };
         self.announce(sku);
-        let low_stock = self.default_low_stock;
+        let defaults = self.defaults;
         let entry = Entry {
             limit_delta: -current.backorder_limit,
             ..Entry::setting(reason)
         };
         let row = self.change(sku, entry);
-        *row = blank(row, low_stock);
+        *row = blank(row, defaults);
         row.components = components.to_vec();
         Ok(Outcome::Changed(row.clone()))
     }
@@ -143,9 +144,9 @@ impl Decider {
 
     /// Removes the units and the settings of a row, and starts its next epoch, which it returns. A SKU without a row gets one for that.
     fn give_up(&mut self, old: &StockRow, kind: MovementKind, reason: &str) -> i64 {
-        let low_stock = self.default_low_stock;
+        let defaults = self.defaults;
         let row = self.move_units(&old.sku, old, kind, reason);
-        *row = blank(row, low_stock);
+        *row = blank(row, defaults);
         row.epoch = row.version;
         row.epoch
     }
@@ -201,19 +202,20 @@ impl Decider {
     }
 }
 
-fn blank(row: &StockRow, low_stock: i64) -> StockRow {
+fn blank(row: &StockRow, defaults: Defaults) -> StockRow {
     StockRow {
-        low_stock,
-        sku: row.sku.clone(),
         version: row.version,
         epoch: row.epoch,
-        updated_at: row.updated_at,
-        ..StockRow::default()
+        ..new_row(&row.sku, row.updated_at, defaults)
     }
 }
 
 fn is_blank(row: &StockRow) -> bool {
-    *row == blank(row, row.low_stock)
+    let copied = Defaults {
+        low_stock: row.low_stock,
+        safety_stock: row.safety_stock,
+    };
+    *row == blank(row, copied)
 }
 
 fn contains(components: &[Line], sku: &str) -> bool {

@@ -1,10 +1,10 @@
-//! Adjustments, transfers and settings.
+//! Adjustments and transfers.
 
-use super::{Decider, Entry, is_repeatable};
+use super::{Decider, Entry};
 use crate::model::{
     DEFAULT_LOCATION, MAX_LOCATIONS, MAX_ON_HAND, MovementKind, Outcome, Refusal, StockRow,
 };
-use crate::request::{Adjust, Configure, Transfer};
+use crate::request::{Adjust, Transfer};
 
 impl Decider {
     pub(super) fn adjust(&mut self, adjust: &Adjust) -> Result<Outcome, Refusal> {
@@ -38,44 +38,6 @@ impl Decider {
             |location, delta| Entry::on_shelf(MovementKind::Transferred, location, delta, reason);
         self.restock(sku, entry(from, -quantity));
         Ok(Outcome::Changed(self.restock(sku, entry(to, *quantity))))
-    }
-
-    pub(super) fn configure(&mut self, configure: &Configure) -> Result<Outcome, Refusal> {
-        let current = self.own_stock(&configure.sku, None)?;
-        let keeps_own = current.has_own_low_stock && !configure.resets_low_stock;
-        let own = configure
-            .low_stock
-            .or(keeps_own.then_some(current.low_stock));
-        let low_stock = own.unwrap_or(self.default_low_stock);
-        let keeps_limit = current.has_backorder_limit && !configure.resets_backorder_limit;
-        let set_limit = configure
-            .backorder_limit
-            .or(keeps_limit.then_some(current.backorder_limit));
-        let limit = set_limit.unwrap_or(0);
-        // A retry finds its own change, which has raised the version by one.
-        if (low_stock, limit) == (current.low_stock, current.backorder_limit)
-            && own.is_some() == current.has_own_low_stock
-            && set_limit.is_some() == current.has_backorder_limit
-            && is_repeatable(current.version, configure.if_version)
-        {
-            return Ok(Outcome::Changed(current));
-        }
-        if configure
-            .if_version
-            .is_some_and(|version| version != current.version)
-        {
-            return Err(Refusal::VersionConflict { current });
-        }
-        let reason = format!("low-stock threshold {low_stock}, backorder limit {limit}");
-        let entry = Entry {
-            limit_delta: limit - current.backorder_limit,
-            ..Entry::setting(&reason)
-        };
-        let row = self.change(&configure.sku, entry);
-        row.low_stock = low_stock;
-        row.has_own_low_stock = own.is_some();
-        row.has_backorder_limit = set_limit.is_some();
-        Ok(Outcome::Changed(row.clone()))
     }
 
     /// Returns the row of a SKU that is not a bundle, if it has the required version.

@@ -11,6 +11,7 @@
 //! ship without stock, as the line of a new order would.
 
 use super::allocate::Owner;
+use super::hold::SafetyStock;
 use super::{Decider, Entry};
 use crate::model::{
     BACKORDER, DEFAULT_LOCATION, HeldLine, MovementKind, Outcome, Refusal, Reservation, Units,
@@ -36,7 +37,13 @@ impl Decider {
             }
             line.counted = line.parts().iter().any(|part| part.counted);
         }
-        self.hold(cart.id, &cart.lines, &mut lines, &cart.locations)?;
+        self.hold(
+            cart.id,
+            &cart.lines,
+            &mut lines,
+            &cart.locations,
+            SafetyStock::Usable,
+        )?;
         cart.lines = lines;
         Ok(None)
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use stanchion_store::feed::{Change, Kind};
 
+use super::hold::SafetyStock;
 use super::{Decider, Entry, RESERVATION_TOPIC, is_repeatable};
 use crate::command::Step;
 use crate::model::{
@@ -69,11 +70,18 @@ impl Decider {
                 locations,
                 ttl,
                 longest,
+                use_safety_stock,
             } => {
                 if let Some(ttl) = ttl {
                     self.extend(reservation, *ttl, *longest);
                 }
-                return self.amend(reservation, lines.as_ref(), locations.as_deref());
+                let safety_stock = SafetyStock::usable_if(*use_safety_stock);
+                return self.amend(
+                    reservation,
+                    lines.as_ref(),
+                    locations.as_deref(),
+                    safety_stock,
+                );
             }
             Step::Confirm { lines, only_held } => {
                 return self.confirm(reservation, lines.as_ref(), *only_held);

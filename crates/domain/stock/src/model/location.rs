@@ -23,6 +23,9 @@ pub struct Location {
     pub priority: i32,
     /// Whether its units are for sale. Otherwise it holds damaged, quarantined or incoming units, which count in no total.
     pub sellable: bool,
+    /// Whether shoppers may ask what is available here. It is omitted while it is `false`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub public: bool,
 }
 
 impl Location {
@@ -46,6 +49,7 @@ impl Location {
                 name: "Default".to_owned(),
                 priority: 0,
                 sellable: true,
+                public: false,
             });
         }
         stored.sort_by_cached_key(|location| {

@@ -35,6 +35,15 @@ pub struct StockRow {
     pub backorder_limit: i64,
     /// Whether `backorder_limit` was set, even if to 0.
     pub has_backorder_limit: bool,
+    /// Whether `backorder_limit` is a one-time allotment, which every rise of `on_hand` lowers. Otherwise each delivery makes room for new
+    /// backorders.
+    pub preorder: bool,
+    /// When the merchant expects the next delivery. No decision depends on it.
+    pub restock_expected_at: Option<Timestamp>,
+    /// Number of available units that new carts cannot take. It does not apply while `backorder_limit` is above 0.
+    pub safety_stock: i64,
+    /// Whether `safety_stock` was set for this SKU. Otherwise it is a copy of the [default](crate::DefaultThreshold).
+    pub has_own_safety_stock: bool,
     /// The version of the last reported fact, such as a count, that left the SKU [short](StockRow::shortages); 0 if it is not short. The
     /// database rejects a shortage that is not declared in this way.
     pub shortage_version: i64,
@@ -234,16 +243,36 @@ impl StockRow {
         (self.backorder_limit + self.available().min(0)).max(0)
     }
 
-    /// Largest quantity that a new reservation can get if it may use all locations.
+    /// Available units beyond the safety stock; 0 or more. A SKU that takes backorders keeps none back, since it even sells units that it
+    /// does not have.
     #[must_use]
-    pub fn orderable(&self) -> i64 {
-        self.available().max(0) + self.backorderable()
+    pub fn offerable_from_stock(&self) -> i64 {
+        let kept = if self.backorder_limit > 0 {
+            0
+        } else {
+            self.safety_stock
+        };
+        (self.available() - kept).max(0)
+    }
+
+    /// Largest quantity that a new cart can hold if it may use all locations, including backorders.
+    #[must_use]
+    pub fn offerable(&self) -> i64 {
+        self.offerable_from_stock() + self.backorderable()
+    }
+
+    /// Largest quantity that a new cart can hold if it is restricted to one location.
+    #[must_use]
+    pub fn offerable_at(&self, location: &str) -> i64 {
+        self.at(location)
+            .available()
+            .clamp(0, self.offerable_from_stock())
     }
 
     /// The level that the change feed announces.
     #[must_use]
     pub fn level(&self) -> Level {
-        match self.available() {
+        match self.offerable_from_stock() {
             _ if !self.components.is_empty() => Level::Bundle,
             ..=0 if self.backorderable() > 0 => Level::Backorder,
             ..=0 => Level::SoldOut,
@@ -256,6 +285,10 @@ impl StockRow {
     pub(crate) fn has_details_of(&self, other: &Self) -> bool {
         self.backorder_limit == other.backorder_limit
             && self.has_backorder_limit == other.has_backorder_limit
+            && self.preorder == other.preorder
+            && self.restock_expected_at == other.restock_expected_at
+            && self.safety_stock == other.safety_stock
+            && self.has_own_safety_stock == other.has_own_safety_stock
             && self.shortage_version == other.shortage_version
             && self.backorders == other.backorders
             && self.unsellable == other.unsellable
@@ -269,7 +302,7 @@ impl StockRow {
     }
 }
 
-/// The stock level. The change feed announces when it changes.
+/// The stock level, for which the safety stock does not count as available. The change feed announces when it changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Level {
     /// No unit is available, and none can be backordered.

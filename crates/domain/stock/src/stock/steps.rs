@@ -33,6 +33,7 @@ impl Stock {
             locations: amend.locations,
             ttl: amend.ttl,
             longest: self.config().longest_ttl,
+            use_safety_stock: amend.use_safety_stock,
         };
         self.take_step(id, step, amend.if_version, amend.key, tx)
             .await

@@ -61,6 +61,7 @@ fn reserve() -> Action {
         locations: Vec::new(),
         ttl: TTL,
         reference: None,
+        use_safety_stock: false,
     }
 }
 
@@ -160,6 +161,7 @@ fn an_amendment_is_refused_only_on_the_lines_that_its_caller_has_seen() {
                 locations: None,
                 ttl: None,
                 longest: TTL,
+                use_safety_stock: false,
             },
             if_version: None,
         };

@@ -96,6 +96,7 @@ async fn receive_in_berlin(subject: &Subject, delta: i64) {
             name,
             priority: 1,
             sellable: true,
+            public: false,
         })
         .await
         .unwrap();

@@ -229,6 +229,7 @@ async fn a_switch_of_sellable_and_a_delivery_wait_for_each_other() {
         name: code.to_owned(),
         priority: 1,
         sellable,
+        public: false,
     };
     let delivery = |code: &str| stanchion_stock::Adjust {
         location: Some(code.to_owned()),

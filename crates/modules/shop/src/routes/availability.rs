@@ -9,8 +9,8 @@ use stanchion_catalog::{
     CatalogError, FoundVariant, Image, Money, OptionValues, PartialPriorPrice, Price,
     PricedVariants, ProductLink, normalize_sku,
 };
-use stanchion_kernel::Uuid;
-use stanchion_stock::{Line, MAX_QUANTITY, StockRow, flight};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_stock::{Line, Location, MAX_QUANTITY, StockRow, flight};
 use stanchion_store::Backend;
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{Query, QueryParameters};
@@ -29,6 +29,9 @@ const INVALID_SKU_COUNT: &str = "`sku` must occur 1 to 100 times";
 /// Error for quantities that are out of bounds, or do not match the SKUs.
 const INVALID_QUANTITY: &str =
     "`quantity` must be from 1 to 1000000000, and occur once for each `sku` or not at all";
+/// Error for a location that is unknown or private.
+const INVALID_LOCATION: &str =
+    "`location` must be the code of a location that is marked as `public`";
 /// Largest number of units of a SKU that a caller without `stock:read` may ask for. Otherwise a few requests would reveal any stock.
 const MAX_PUBLIC_UNITS: i64 = 10;
 
@@ -61,6 +64,10 @@ struct Offer {
     #[schema(nullable = false)]
     partial_prior_price: Option<PartialPriorPrice>,
     availability: Availability,
+    /// When the variant should be in stock again; only while it is on backorder, and the merchant's date has not passed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime, nullable = false)]
+    restock_expected_at: Option<Timestamp>,
     /// With `quantity`: whether a new cart could reserve that many now, including backorders.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -88,6 +95,8 @@ pub(crate) struct AvailabilityQuery {
     /// Whether to include each item's `image`, and its `lowest_prior_price` or `partial_prior_price`
     #[serde(default)]
     details: bool,
+    /// Code of a public location. `availability` and `can_order` then refer to a cart that is restricted to it, and so cannot backorder
+    location: Option<String>,
 }
 
 impl QueryParameters for AvailabilityQuery {
@@ -131,9 +140,12 @@ pub(crate) async fn get_availability(
     query.check()?;
     let skus: Vec<String> = query.sku.into_iter().map(normalize_sku).collect();
     let catalog = shop.products.catalog();
-    let (priced, mut rows) = read(&shop, &skus, query.details)
-        .await
-        .map_err(to_problem)?;
+    let (location, found) = tokio::join!(
+        public_location(&shop, query.location.as_deref()),
+        read(&shop, &skus, query.details)
+    );
+    let location = location?;
+    let (priced, mut rows) = found.map_err(to_problem)?;
     let (variants, quantities): (Vec<FoundVariant>, Vec<Option<i64>>) = priced
         .variants
         .into_iter()
@@ -158,6 +170,7 @@ pub(crate) async fn get_availability(
     if !caller.scopes.allows(Scope::StockRead) {
         check_public(&supply, &skus, &quantities)?;
     }
+    let now = shop.host.clock.now();
     let items = variants
         .into_iter()
         .zip(quantities)
@@ -165,9 +178,16 @@ pub(crate) async fn get_availability(
             let components = supply.components(&found.variant.fields.sku);
             let readable = components
                 .filter(|(_, status)| status.is_some_and(|status| can_read(&caller, status)));
+            let availability = supply.for_quantity(&found.variant.fields, 1, location.as_ref());
+            let restock_expected_at = match availability {
+                Availability::Backorder => supply.restock_expected_at(&found.variant.fields, now),
+                _ => None,
+            };
             Offer {
-                availability: supply.exact(&found.variant.fields),
-                can_order: quantity.map(|quantity| supply.can_order(&found, quantity)),
+                availability,
+                restock_expected_at,
+                can_order: quantity
+                    .map(|quantity| supply.can_order(&found, quantity, location.as_ref())),
                 components: readable.map(|(component, _)| component.clone()).collect(),
                 sku: found.variant.fields.sku,
                 variant_id: found.variant.id,
@@ -183,6 +203,19 @@ pub(crate) async fn get_availability(
         items: items.collect(),
     };
     Ok(([(CACHE_CONTROL, "private, no-cache")], Json(list)).into_response())
+}
+
+/// Finds the requested location. A private one gets the same error as an unknown one, so that shoppers cannot discover it.
+async fn public_location(shop: &Shop, code: Option<&str>) -> Result<Option<Location>, Problem> {
+    let Some(code) = code else { return Ok(None) };
+    let all = shop.sales.locations().list().await.map_err(to_problem)?;
+    match all
+        .into_iter()
+        .find(|location| location.public && location.code == code)
+    {
+        Some(location) => Ok(Some(location)),
+        None => Err(Problem::new(ProblemKind::BAD_REQUEST).detail(INVALID_LOCATION)),
+    }
 }
 
 /// Reads the variants and stock rows of SKUs, whether or not the caller may see them. On PostgreSQL, that is one round trip.

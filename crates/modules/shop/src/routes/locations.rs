@@ -56,6 +56,10 @@ pub(crate) struct LocationInput {
     /// it, a new location is sellable, and an existing one stays as it is.
     #[serde(default)]
     sellable: Option<bool>,
+    /// Whether shoppers may ask `/v1/availability` about this location. Without it, a new location is not public, and an existing one stays
+    /// as it is.
+    #[serde(default)]
+    public: Option<bool>,
 }
 
 /// List locations
@@ -101,6 +105,7 @@ pub(crate) async fn put_location(
         name,
         priority,
         sellable,
+        public,
     } = input.value;
     if repeated.is_some_and(|repeated| repeated != code) {
         return Err(Problem::invalid(
@@ -113,6 +118,7 @@ pub(crate) async fn put_location(
         name,
         priority,
         sellable,
+        public,
     };
     let (location, is_new) = shop.sales.put_location(edit).await?;
     let status = if is_new {

@@ -12,6 +12,8 @@ WITH bundles AS (
         min(CASE
             WHEN p.status = 'archived' THEN 0
             WHEN NOT v.track_stock THEN 3
+            WHEN s.backorder_limit = 0 AND s.on_hand - s.reserved - s.safety_stock < CAST(c.value ->> 'quantity' AS bigint) THEN 0
+            WHEN s.backorder_limit = 0 AND s.on_hand - s.reserved - s.safety_stock <= s.low_stock THEN 2
             WHEN s.on_hand - s.reserved >= CAST(c.value ->> 'quantity' AS bigint)
                 THEN CASE WHEN s.on_hand - s.reserved > s.low_stock THEN 3 ELSE 2 END
             WHEN s.on_hand - s.reserved + s.backorder_limit >= CAST(c.value ->> 'quantity' AS bigint) THEN 1
@@ -42,6 +44,8 @@ WITH bundles AS (
             ELSE stanchion_stock.available_at_default(s) --? postgres
             ELSE s.on_hand - s.reserved - (SELECT sum((e.value ->> 'on_hand') - (e.value ->> 'reserved')) FROM json_each(s.elsewhere) AS e) --? !postgres
         END AS available,
+        -- NULL unless a safety stock applies. It is kept from the total, so it limits every location.
+        CASE WHEN v.track_stock AND s.safety_stock > 0 AND s.backorder_limit = 0 THEN s.on_hand - s.reserved - s.safety_stock END AS offerable,
         -- A backorder has no location.
         $1 IS NULL AND s.on_hand - s.reserved + s.backorder_limit > 0 AS can_backorder
     FROM stanchion_catalog.variants AS v
@@ -61,6 +65,8 @@ WITH bundles AS (
 ), levels AS (
     SELECT sku, status, name_key, barcode, available, name_key || ' ' || lower(sku) || ' ' || coalesce(barcode, '') AS words,
         coalesce(bundle_level, CASE
+            WHEN offerable <= 0 THEN 0
+            WHEN offerable <= low_stock AND available > 0 THEN 2
             WHEN coalesce(available > coalesce(low_stock, 0), true) THEN 3
             WHEN available > 0 THEN 2
             WHEN can_backorder THEN 1

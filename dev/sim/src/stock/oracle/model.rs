@@ -147,6 +147,7 @@ impl Model {
                 locations,
                 ttl,
                 reference,
+                ..
             } => {
                 let empty = Reservation {
                     id: *id,

@@ -81,6 +81,7 @@ impl Model {
                 locations,
                 ttl,
                 longest,
+                ..
             } => {
                 if let Some(ttl) = ttl {
                     let latest = before.created_at.saturating_add(*longest);

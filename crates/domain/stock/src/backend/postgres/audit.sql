@@ -106,6 +106,19 @@ UNION ALL
 SELECT 'confirmed', sku, format('%s confirmed%s, the movements add up to %s', confirmed, place, moved_confirmed)
 FROM balance WHERE confirmed <> moved_confirmed
 UNION ALL
+SELECT 'backorder_limit', sku, format('a backorder limit of %s, the movements add up to %s', sum(stored), sum(moved))
+FROM (
+    SELECT sku, backorder_limit AS stored, 0 AS moved FROM stanchion_stock.stock WHERE backorder_limit <> 0
+    UNION ALL
+    SELECT sku, 0, backorder_limit FROM ledger WHERE backorder_limit <> 0
+) AS limits
+GROUP BY sku HAVING sum(stored) <> sum(moved)
+UNION ALL
+SELECT 'safety_stock', s.sku, format('a safety stock of %s instead of %s: save the stock settings again', s.safety_stock, shop.safety_stock)
+FROM stanchion_stock.settings AS shop, stanchion_stock.stock AS s
+WHERE shop.id = 1 AND shop.recheck_at IS NULL
+    AND NOT s.has_own_safety_stock AND s.components IS NULL AND s.safety_stock <> shop.safety_stock
+UNION ALL
 SELECT 'versions', sku, format('at version %s with %s movements, %s to %s', version, movements, coalesce(first, 0), coalesce(last, 0))
 FROM versions WHERE folded + movements <> version OR first <> folded + 1 OR last <> version
 UNION ALL

@@ -18,7 +18,7 @@ macro_rules! select_rows {
         concat!(
             "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at, backorder_limit, shortage_version,
                 default_stocked, bundle_count, elsewhere::text, components::text, has_own_low_stock, confirmed, has_backorder_limit,
-                unsellable::text, epoch, imported_reservation
+                unsellable::text, epoch, imported_reservation, safety_stock, has_own_safety_stock, preorder, restock_expected_at
             FROM stanchion_stock.stock ",
             $rest
         )
@@ -362,6 +362,7 @@ fn request(row: &PgRow) -> Result<(IdempotencyKey, Stored), StoreError> {
 /// Reads the stock row after the clock column.
 pub(super) fn stock_row(row: &PgRow) -> Result<StockRow, StoreError> {
     let (elsewhere, backorders) = stored::parse_elsewhere(row.try_get(11)?)?;
+    let restock_expected_at: Option<_> = row.try_get(22)?;
     Ok(StockRow {
         sku: row.try_get(1)?,
         on_hand: row.try_get(2)?,
@@ -382,6 +383,10 @@ pub(super) fn stock_row(row: &PgRow) -> Result<StockRow, StoreError> {
         unsellable: stored::parse_json(row.try_get(16)?)?,
         epoch: row.try_get(17)?,
         imported_reservation: row.try_get(18)?,
+        safety_stock: row.try_get(19)?,
+        has_own_safety_stock: row.try_get(20)?,
+        preorder: row.try_get(21)?,
+        restock_expected_at: restock_expected_at.map(StoredTime::get),
     })
 }
 

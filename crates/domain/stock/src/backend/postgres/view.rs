@@ -67,9 +67,9 @@ impl ViewReader {
             .filter(|_| batch.needs_uncounted())
             .map(|sql| flight.add(query_scalar::<String>(sql.clone()).bind(&skus)));
         let locations = wants_locations.then(|| flight.add(all_locations()));
-        let low_stock = batch
-            .needs_default_low_stock(&[])
-            .then(|| flight.add(query_scalar::<i64>(threshold::VALUE)));
+        let defaults = batch
+            .needs_defaults(&[])
+            .then(|| flight.add(query(threshold::VALUE)));
         let reservations = (!ids.is_empty()).then(|| flight.add(read::reservations(&ids, lock)));
         let requests = (!keys.is_empty()).then(|| flight.add(read::requests(&keys)));
         let mut responses = executor.send(flight).await?;
@@ -94,8 +94,10 @@ impl ViewReader {
                 None => all_locations().fetch_all(&mut *executor).await?,
             };
         }
-        if let Some(low_stock) = low_stock {
-            view.default_low_stock = responses.optional(low_stock)?.unwrap_or_default();
+        if let Some(defaults) = defaults
+            && let Some(row) = responses.optional(defaults)?
+        {
+            view.defaults = threshold::defaults(&Row::Postgres(&row))?;
         }
         view.histories = read::histories(executor, batch, &view).await?;
 

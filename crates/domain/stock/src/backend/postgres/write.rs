@@ -99,7 +99,7 @@ fn with_totals(sql: &'static str, now: Timestamp, rows: &[&ChangedRow]) -> PgQue
         .bind(column(rows, |(_, row)| row.low_stock))
 }
 
-/// Binds `$1` to `$18` of a statement for stock rows.
+/// Binds `$1` to `$22` of a statement for stock rows.
 fn with_all_columns(sql: &'static str, now: Timestamp, rows: &[&ChangedRow]) -> PgQuery {
     with_totals(sql, now, rows)
         .bind(column(rows, |(_, row)| row.has_own_low_stock))
@@ -113,6 +113,12 @@ fn with_all_columns(sql: &'static str, now: Timestamp, rows: &[&ChangedRow]) -> 
         .bind(column(rows, |(_, row)| stored::json(&row.components)))
         .bind(column(rows, |(_, row)| row.epoch))
         .bind(column(rows, |(_, row)| row.imported_reservation))
+        .bind(column(rows, |(_, row)| row.safety_stock))
+        .bind(column(rows, |(_, row)| row.has_own_safety_stock))
+        .bind(column(rows, |(_, row)| row.preorder))
+        .bind(column(rows, |(_, row)| {
+            row.restock_expected_at.map(Timestamp::to_datetime)
+        }))
 }
 
 fn update_reservations(plan: &Plan) -> Result<PgQuery, StoreError> {

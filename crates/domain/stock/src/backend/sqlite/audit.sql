@@ -116,6 +116,19 @@ UNION ALL
 SELECT 'confirmed', sku, format('%d confirmed%s, the movements add up to %d', confirmed, place, moved_confirmed)
 FROM balance WHERE confirmed <> moved_confirmed
 UNION ALL
+SELECT 'backorder_limit', sku, format('a backorder limit of %d, the movements add up to %d', sum(stored), sum(moved))
+FROM (
+    SELECT sku, backorder_limit AS stored, 0 AS moved FROM stanchion_stock_stock WHERE backorder_limit <> 0
+    UNION ALL
+    SELECT sku, 0, backorder_limit FROM ledger WHERE backorder_limit <> 0
+) AS limits
+GROUP BY sku HAVING sum(stored) <> sum(moved)
+UNION ALL
+SELECT 'safety_stock', s.sku, format('a safety stock of %d instead of %d: save the stock settings again', s.safety_stock, shop.safety_stock)
+FROM stanchion_stock_settings AS shop, stanchion_stock_stock AS s
+WHERE shop.id = 1 AND shop.recheck_at_us IS NULL
+    AND NOT s.has_own_safety_stock AND s.components IS NULL AND s.safety_stock <> shop.safety_stock
+UNION ALL
 SELECT 'versions', sku, format('at version %d with %d movements, %d to %d', version, movements, first, last)
 FROM versions WHERE folded + movements <> version OR first <> folded + 1 OR last <> version
 UNION ALL

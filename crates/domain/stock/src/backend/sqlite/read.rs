@@ -19,7 +19,8 @@ macro_rules! select_rows {
     ($rest:literal) => {
         concat!(
             "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us, backorder_limit, shortage_version, default_stocked,
-                bundle_count, elsewhere, components, has_own_low_stock, confirmed, has_backorder_limit, unsellable, epoch, imported_reservation
+                bundle_count, elsewhere, components, has_own_low_stock, confirmed, has_backorder_limit, unsellable, epoch, imported_reservation,
+                safety_stock, has_own_safety_stock, preorder, restock_expected_at_us
             FROM stanchion_stock_stock ",
             $rest
         )
@@ -96,13 +97,16 @@ pub(super) fn view(
             statement.query_and_then([], |row| locations::location(&query::Row::Sqlite(row)))?;
         all_locations = stored.collect::<Result<_, _>>()?;
     }
-    let mut default_low_stock = None;
-    if batch.needs_default_low_stock(&rows) {
+    let mut defaults = None;
+    if batch.needs_defaults(&rows) {
         let mut statement = connection.prepare_cached(query::for_sqlite(threshold::VALUE))?;
-        default_low_stock = statement.query_row([], |row| row.get(0)).optional()?;
+        defaults = statement
+            .query_and_then([], |row| threshold::defaults(&query::Row::Sqlite(row)))?
+            .next()
+            .transpose()?;
     }
     Ok(View {
-        default_low_stock: default_low_stock.unwrap_or_default(),
+        defaults: defaults.unwrap_or_default(),
         now,
         rows,
         locations: all_locations,
@@ -170,6 +174,10 @@ fn stock_row(row: &Row<'_>) -> Result<StockRow, StoreError> {
         unsellable: stored::parse_json(text(row, 15)?)?,
         epoch: row.get(16)?,
         imported_reservation: row.get::<_, Option<_>>(17)?.map(Uuid::from_bytes),
+        safety_stock: row.get(18)?,
+        has_own_safety_stock: row.get(19)?,
+        preorder: row.get(20)?,
+        restock_expected_at: row.get::<_, Option<_>>(21)?.map(Timestamp::from_micros),
     })
 }
 

@@ -6,8 +6,8 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_stock::command::{self, Action, Batch, Command};
 use stanchion_stock::decide::{Known, Plan, View, decide};
 use stanchion_stock::{
-    Adjust, BACKORDER, Configure, Count, HeldLine, Line, Lines, Location, Movement, MovementKind,
-    Outcome, Reservation, State, StockRow, TOPIC, Transfer, Units,
+    Adjust, BACKORDER, Configure, Count, Defaults, HeldLine, Line, Lines, Location, Movement,
+    MovementKind, Outcome, Reservation, State, StockRow, TOPIC, Transfer, Units,
 };
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -63,7 +63,7 @@ fn update() -> impl Strategy<Value = command::Step> {
     };
     prop_oneof![
         3 => (proptest::option::of(lines()), proptest::option::of(locations()))
-            .prop_map(|(lines, locations)| Amend { lines, locations, ttl: None, longest: Duration::MAX }),
+            .prop_map(|(lines, locations)| Amend { lines, locations, ttl: None, longest: Duration::MAX, use_safety_stock: false }),
         4 => rarely(one()).prop_map(|lines| Confirm { lines, only_held: false }),
         4 => (proptest::option::of(one()), place()).prop_map(|(lines, location)| Fulfill { lines, location, only_held: false }),
         2 => (one(), place()).prop_map(|(lines, location)| Return { lines, location }),
@@ -151,6 +151,7 @@ fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
                     locations,
                     ttl,
                     reference: None,
+                    use_safety_stock: false,
                 },
                 number,
             )
@@ -252,13 +253,14 @@ impl World {
             name: code.to_owned(),
             priority: 0,
             sellable: code != "damaged",
+            public: false,
         };
         let locations = batch
             .needs_locations(&rows)
             .then(|| LOCATIONS.map(location));
         let known = batch.keys().filter_map(|key| self.outcomes.get(&key.key));
         View {
-            default_low_stock: 0,
+            defaults: Defaults::default(),
             now: Timestamp::from_micros(self.now),
             rows,
             // The switch of one SKU changes as time passes.

@@ -264,8 +264,12 @@ fn foresee_refusal(write: &Write, rows: &HashMap<String, StockRow>) -> Result<()
     Ok(())
 }
 
-/// Returns the change of a backorder limit that a file asks for. A limit that the merchant has chosen stays, even if it is 0.
+/// Returns the change of a backorder limit that a file asks for. A limit that the merchant has chosen stays, even if it is 0, and
+/// so does a preorder allotment.
 fn new_limit(stock: &StatedStock, row: Option<&StockRow>) -> Option<Configure> {
+    if row.is_some_and(|row| row.preorder) {
+        return None;
+    }
     let present = row.and_then(|row| row.has_backorder_limit.then_some(row.backorder_limit));
     let backorder_limit = match (stock.backorders?, present) {
         (true, None) => Some(BACKORDER_LIMIT),

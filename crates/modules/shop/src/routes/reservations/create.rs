@@ -40,6 +40,9 @@ pub(crate) struct ReservationInput {
     #[serde(default)]
     #[schema(min_length = 1, max_length = 200, example = "cart-7")]
     reference: Option<String>,
+    /// Whether the cart may take the safety stock. Set it for a sale that has already happened, such as at a till or on a marketplace.
+    #[serde(default)]
+    use_safety_stock: bool,
 }
 
 /// Create a reservation
@@ -73,6 +76,7 @@ pub(crate) async fn create_reservation(
     reserve.ttl = input.value.ttl_seconds.map(Duration::from_secs);
     reserve.locations = super::checked_locations(input.value.locations)?;
     reserve.reference = input.value.reference;
+    reserve.use_safety_stock = input.value.use_safety_stock;
     let wanted = Wanted::new(key, None, Some(&reserve.lines));
     let change = async |key, _| {
         let made = shop.sales.reserve(Reserve { key, ..reserve }).await;

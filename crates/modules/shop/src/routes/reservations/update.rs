@@ -43,6 +43,9 @@ pub(crate) struct ReservationPatch {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 604_800, example = 900)]
     ttl_seconds: Option<u64>,
+    /// Whether the units that this request adds may come from the safety stock. The reservation does not remember it.
+    #[serde(default)]
+    use_safety_stock: bool,
 }
 
 /// Update a reservation
@@ -91,6 +94,7 @@ pub(crate) async fn update_reservation(
             lines,
             locations,
             ttl,
+            use_safety_stock: input.value.use_safety_stock,
             if_version,
             key,
         };

@@ -34,5 +34,5 @@ pub(crate) async fn get_stock(
     // The row of an earlier variant remains without units.
     let row = shop.products.stock().row(&sku).await.map_err(to_problem)?;
     let row = row.filter(|row| row.locations().next().is_some());
-    Ok(StockView::from(row.ok_or(ProblemKind::NOT_FOUND)?).respond(&shop))
+    Ok(StockView::without_variant(row.ok_or(ProblemKind::NOT_FOUND)?).respond(&shop))
 }

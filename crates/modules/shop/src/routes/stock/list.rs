@@ -150,7 +150,7 @@ async fn is_location(shop: &Shop, code: &str) -> Result<bool, Problem> {
 fn damaged(sku: String) -> Option<StockView> {
     let is_damaged = sku.contains(char::REPLACEMENT_CHARACTER);
     is_damaged.then(|| {
-        StockView::from(StockRow {
+        StockView::without_variant(StockRow {
             sku,
             ..StockRow::default()
         })

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
+use stanchion_kernel::Timestamp;
 use stanchion_stock::Configure;
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
@@ -44,9 +45,30 @@ pub(crate) struct StockPatch {
     )]
     #[schema(value_type = Option<i64>, minimum = 0, maximum = 1_000_000_000, example = 20)]
     backorder_limit: Option<Option<i64>>,
+    /// Whether `backorder_limit` is a one-time allotment, which falls as units arrive. Otherwise each delivery makes room for new backorders.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false)]
+    preorder: Option<bool>,
+    /// When you expect the next delivery. Until then, shoppers see it while the SKU is on backorder. `null` removes it.
+    #[serde(default, deserialize_with = "not_null")]
+    #[expect(
+        clippy::option_option,
+        reason = "a merge patch tells a missing field from `null`"
+    )]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    restock_expected_at: Option<Option<Timestamp>>,
+    /// Number of available units that new carts cannot take. It does not apply while `backorder_limit` is above 0. With `null`, the SKU
+    /// follows `/v1/stock-settings` again.
+    #[serde(default, deserialize_with = "not_null")]
+    #[expect(
+        clippy::option_option,
+        reason = "a merge patch tells a missing field from `null`"
+    )]
+    #[schema(value_type = Option<i64>, minimum = 0, maximum = 1_000_000_000_000_i64, example = 2)]
+    safety_stock: Option<Option<i64>>,
 }
 
-/// Update a SKU's low-stock threshold or backorder limit
+/// Update a SKU's stock settings
 ///
 /// You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders stay, and the
 /// SKU is short if they exceed the new limit.
@@ -74,6 +96,11 @@ pub(crate) async fn update_stock(
         resets_low_stock: input.value.low_stock == Some(None),
         backorder_limit: input.value.backorder_limit.flatten(),
         resets_backorder_limit: input.value.backorder_limit == Some(None),
+        safety_stock: input.value.safety_stock.flatten(),
+        resets_safety_stock: input.value.safety_stock == Some(None),
+        preorder: input.value.preorder,
+        restock_expected_at: input.value.restock_expected_at.flatten(),
+        resets_restock_expected_at: input.value.restock_expected_at == Some(None),
         key: None,
     };
     match shop.sales.by(caller.author()).configure(configure).await {

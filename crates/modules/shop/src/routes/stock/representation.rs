@@ -65,6 +65,15 @@ pub(crate) struct StockView {
     /// `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the number of bundles that can be made from
     /// the available units of its tracked components.
     available: i64,
+    /// The quantity to offer on another sales channel: the most that a new cart could hold, with backorders and without the safety stock. It
+    /// is 0 if the variant is not for sale, and otherwise `null` if its stock is not tracked. Only in responses to `GET`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[expect(
+        clippy::option_option,
+        reason = "`null` means unlimited, unlike a missing field"
+    )]
+    #[schema(value_type = Option<i64>)]
+    offerable: Option<Option<i64>>,
     /// The part of `reserved` that has no location yet. These units get one when they ship.
     backordered: i64,
     /// Units that are missing: promised at a location beyond its stock, or in total beyond the stock and the backorder limit.
@@ -73,6 +82,20 @@ pub(crate) struct StockView {
     unsellable: i64,
     /// Number of units that may be promised beyond the stock.
     backorder_limit: i64,
+    /// Whether `backorder_limit` falls as units arrive; omitted while it is `false`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    preorder: bool,
+    /// When the next delivery is expected; omitted until it is set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime, nullable = false)]
+    restock_expected_at: Option<Timestamp>,
+    /// Number of available units that new carts cannot take, unless the SKU takes backorders; omitted until the SKU or the shop has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    safety_stock: Option<i64>,
+    /// Whether `safety_stock` was set for this SKU; omitted while the SKU follows `/v1/stock-settings`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    has_own_safety_stock: bool,
     /// The locations at which units are on hand or promised: `default` first, then the other sellable ones by code, and then the rest.
     locations: Vec<LocationLevel>,
     /// The contents of a bundle, which has no units of its own.
@@ -133,9 +156,10 @@ impl StockView {
             .filter(|view| view.version == 0)
             .collect();
         if !new.is_empty() {
-            let default = shop.sales.default_threshold().get().await?;
+            let defaults = shop.sales.default_threshold().get().await?.defaults;
             for view in new {
-                view.low_stock = default.low_stock;
+                view.low_stock = defaults.low_stock;
+                view.safety_stock = Some(defaults.safety_stock).filter(|units| *units > 0);
             }
         }
         Ok(views)
@@ -143,6 +167,7 @@ impl StockView {
 
     fn of(found: FoundVariant, supply: &Supply, caller: &Caller) -> Self {
         let is_shown = can_read(caller, found.status()) && !found.is_unreadable;
+        let offerable = supply.offerable(&found);
         let fields = found.variant.fields;
         let own = supply
             .row(&fields.sku)
@@ -154,6 +179,7 @@ impl StockView {
                 .available_bundles(&fields.sku)
                 .unwrap_or(own.available),
             availability: Some(supply.exact(&fields)),
+            offerable: Some(offerable),
             sku: fields.sku,
             track_stock: Some(fields.track_stock),
             ..own
@@ -171,6 +197,14 @@ impl StockView {
             barcode: fields.barcode,
             thumbnail_url: thumbnail.map(|rendition| rendition.url),
             ..level
+        }
+    }
+
+    /// The view of a row whose variant cannot be found, and so cannot be sold.
+    pub(super) fn without_variant(row: StockRow) -> Self {
+        Self {
+            offerable: Some(Some(0)),
+            ..Self::from(row)
         }
     }
 
@@ -218,6 +252,9 @@ impl From<StockRow> for StockView {
                 on_hand: *on_hand,
                 ..LocationLevel::default()
             });
+        // A bundle has only the safety stock of its components.
+        let has_safety_stock =
+            row.components.is_empty() && (row.has_own_safety_stock || row.safety_stock > 0);
         Self {
             held: row.held(),
             confirmed: row.confirmed,
@@ -226,6 +263,10 @@ impl From<StockRow> for StockView {
             shortage: row.shortage(),
             unsellable: row.unsellable.values().sum(),
             backorder_limit: row.backorder_limit,
+            preorder: row.preorder,
+            restock_expected_at: row.restock_expected_at,
+            safety_stock: has_safety_stock.then_some(row.safety_stock),
+            has_own_safety_stock: row.has_own_safety_stock,
             locations: row.locations().map(level).chain(unsellable).collect(),
             components: row.components,
             on_hand: row.on_hand,

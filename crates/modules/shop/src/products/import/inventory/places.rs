@@ -182,6 +182,7 @@ impl Places {
             name: name.to_owned(),
             priority: last.unwrap_or_default().saturating_add(1),
             sellable,
+            public: false,
         };
         self.save(&new).await?;
         self.locations.push(new);

@@ -1,0 +1,10 @@
+-- The numbers are plain `bigint`s, because adding a column of the domain `units` would rewrite the table.
+ALTER TABLE stanchion_stock.stock
+    ADD COLUMN safety_stock bigint NOT NULL DEFAULT 0,
+    -- Otherwise `safety_stock` is a copy of the default in `settings`.
+    ADD COLUMN has_own_safety_stock boolean NOT NULL DEFAULT false,
+    -- Whether arriving units lower `backorder_limit`.
+    ADD COLUMN preorder boolean NOT NULL DEFAULT false,
+    ADD COLUMN restock_expected_at timestamptz;
+ALTER TABLE stanchion_stock.locations ADD COLUMN public boolean NOT NULL DEFAULT false;
+ALTER TABLE stanchion_stock.settings ADD COLUMN safety_stock bigint NOT NULL DEFAULT 0;
