@@ -11,8 +11,10 @@ mod keys;
 mod ledger;
 mod locations;
 mod orders;
+mod preorders;
 mod reservations;
 mod returns;
+mod safety_stock;
 mod settlements;
 mod shipments;
 mod shortages;
@@ -141,6 +143,13 @@ macro_rules! conformance_cases {
             backorders::nightly_counts_of_zero_do_not_renew_the_backorder_limit,
             backorders::backorders_get_their_location_when_they_ship,
             backorders::backorders_follow_a_new_sku,
+            preorders::the_delivery_of_preordered_units_puts_no_more_on_sale,
+            preorders::only_a_rise_of_the_sellable_total_lowers_an_allotment,
+            preorders::a_delivery_does_not_announce_a_short_allotment_again,
+            safety_stock::a_cart_takes_the_safety_stock_only_on_request,
+            safety_stock::concurrent_carts_on_two_servers_leave_the_safety_stock,
+            safety_stock::every_payment_may_use_the_safety_stock,
+            safety_stock::the_safety_stock_is_kept_from_the_total_unless_backorders_are_allowed,
             bundles::lines_that_share_a_component_are_checked_together,
             bundles::the_last_units_are_sold_once_alone_or_in_bundles,
             bundles::a_reservation_keeps_the_components_that_it_was_made_with,

@@ -6,6 +6,7 @@ mod count_retries;
 mod idempotency;
 mod lists;
 mod locations;
+mod offers;
 mod orders;
 mod payments;
 mod problems;

@@ -190,7 +190,10 @@ async fn fill(server: &Server) -> Vec<String> {
 /// Adds a location, a bundle, backorders above their lowered limit, and a short order of a renamed SKU. Returns the paths that show them.
 async fn fill_inventory(server: &Server) -> [String; 7] {
     server
-        .put("/v1/locations/berlin", json!({"name": "Berlin"}))
+        .put(
+            "/v1/locations/berlin",
+            json!({"name": "Berlin", "public": true}),
+        )
         .await;
     server.adjust("LAMP", 3).await;
     let transfer = json!({"from": "default", "to": "berlin", "quantity": 2});
@@ -209,6 +212,9 @@ async fn fill_inventory(server: &Server) -> [String; 7] {
     let cart = json!({"lines": [{"sku": "KIT", "quantity": 3}], "ttl_seconds": 3600});
     server.post("/v1/reservations", cart).await;
     limit(0).await;
+    let settings =
+        json!({"safety_stock": 1, "preorder": true, "restock_expected_at": "2100-03-01T00:00:00Z"});
+    server.ok(Method::PATCH, "/v1/stock/LAMP", settings).await;
 
     let mug = format!("/v1/products/{}", server.product("MUG").await);
     server.adjust("MUG", 2).await;

@@ -55,6 +55,11 @@ const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
         "A",
         &[Breach::Confirmed, Breach::Held],
     ),
+    (
+        "UPDATE stock SET backorder_limit = 5 WHERE sku = 'A'",
+        "A",
+        &[Breach::BackorderLimit],
+    ),
     // The sums are right, but the units came only after they were promised.
     (
         "UPDATE moves SET on_hand_delta = 10 - on_hand_delta WHERE sku = 'B' AND kind IN ('received', 'released')",

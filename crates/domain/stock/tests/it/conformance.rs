@@ -19,6 +19,8 @@ macro_rules! concurrency_cases {
             carts::only_one_of_the_changes_that_require_a_version_succeeds,
             locations::only_one_of_a_delivery_and_the_deletion_of_its_location_succeeds,
             backorders::concurrent_backorders_on_two_servers_stay_within_the_limit,
+            safety_stock::concurrent_carts_on_two_servers_leave_the_safety_stock,
+            preorders::the_delivery_of_preordered_units_puts_no_more_on_sale,
             bundles::the_last_units_are_sold_once_alone_or_in_bundles,
             bundles::only_one_of_two_edits_that_would_nest_bundles_succeeds,
             keys::concurrent_calls_with_one_key_have_one_effect,

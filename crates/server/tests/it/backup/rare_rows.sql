@@ -27,7 +27,7 @@ DELETE FROM stanchion_stock_stock_movements WHERE sku = 'POT' AND version <= 4;
 UPDATE stanchion_stock_reservations SET imported = 1 WHERE lines ->> '$[0].sku' = 'POT';
 UPDATE stanchion_stock_stock SET imported_reservation = (SELECT id FROM stanchion_stock_reservations WHERE imported) WHERE sku = 'PAN';
 UPDATE stanchion_limiter_limits SET durable = 1, placement = '{"per":"client","callers":"all","routes":["GET /v1/changes"]}';
-INSERT INTO stanchion_stock_settings (id, low_stock, version, is_applied, recheck_at_us) VALUES (1, 0, 2, 1, 4102444800000000);
+INSERT INTO stanchion_stock_settings (id, low_stock, safety_stock, version, is_applied, recheck_at_us) VALUES (1, 0, 1, 2, 1, 4102444800000000);
 UPDATE stanchion_catalog_variants SET repriced_at_us = updated_at_us + 1, origin = '{"id":"4711"}' WHERE sku = 'TENT';
 UPDATE stanchion_catalog_products SET origin = '{"handle":"zelt-für-zwei"}' WHERE slug = 'moss-tent';
 INSERT INTO stanchion_catalog_synonyms (id, version, phrases) VALUES (1, 2, '[["Mütze","Haube"]]');

@@ -87,6 +87,9 @@ fn report() -> impl Strategy<Value = Action> {
         1 => (sku(), 0..6_i64, 0..8_i64).prop_map(|(sku, low_stock, limit)| {
             Action::Configure(Configure { sku, low_stock: Some(low_stock), backorder_limit: Some(limit), ..Configure::default() })
         }),
+        1 => (sku(), 0..12_i64, any::<bool>()).prop_map(|(sku, safety_stock, preorder)| {
+            Action::Configure(Configure { sku, safety_stock: Some(safety_stock), preorder: Some(preorder), ..Configure::default() })
+        }),
     ]
 }
 
@@ -399,6 +402,7 @@ proptest! {
                 if matches!(step, Step::Reserve(..)) {
                     let taken = (new.reserved - new.backorders.reserved) - (old.reserved - old.backorders.reserved);
                     prop_assert!(taken <= old.available().max(0), "{old:?} {new:?}");
+                    prop_assert!(new.reserved - old.reserved <= old.offerable(), "{old:?} {new:?}");
                 }
             }
             if matches!(outcome, Outcome::Refused(_) | Outcome::Stale) {

@@ -1,0 +1,80 @@
+use super::feed::{changes, tail};
+use super::{Subject, adjust, key, transfer};
+use crate::{Adjust, Configure, SHORTAGE_TOPIC, Unfulfill};
+
+async fn allot(subject: &Subject, sku: &str, units: i64) {
+    let configure = Configure {
+        sku: sku.to_owned(),
+        backorder_limit: Some(units),
+        preorder: Some(true),
+        ..Configure::default()
+    };
+    subject.stock.configure(configure, None).await.expect("set");
+}
+
+pub(super) async fn the_delivery_of_preordered_units_puts_no_more_on_sale(subject: Subject) {
+    allot(&subject, "A", 20).await;
+    let order = subject.order(&[("A", 19)]).await;
+    let cart = subject.hold(&[("A", 1)]).await.id;
+    let mut tail = tail(&subject).await;
+    let delivery = Adjust {
+        key: key("delivery", 1),
+        ..adjust("A", 12)
+    };
+    for _ in 0..2 {
+        let reported = subject.adjust(delivery.clone()).await;
+        assert_eq!(reported.backorder_limit, 8);
+        assert_eq!(reported, subject.row("A").await);
+    }
+    assert!(subject.is_sold_out("A").await);
+    let row = subject.receive("A", 9).await;
+    assert_eq!((row.backorder_limit, row.offerable()), (0, 1));
+    subject.ship(order).await;
+    subject.ship(cart).await;
+    assert_eq!(subject.counts("A").await, (1, 0));
+    assert_eq!(changes(&mut tail, SHORTAGE_TOPIC).await, []);
+}
+
+pub(super) async fn only_a_rise_of_the_sellable_total_lowers_an_allotment(subject: Subject) {
+    subject.open(&["berlin"]).await;
+    subject.set_sellable("dock", false).await.expect("stored");
+    allot(&subject, "A", 20).await;
+    subject.receive_at("A", "dock", 5).await;
+    assert_eq!(subject.row("A").await.backorder_limit, 20);
+    for (from, to) in [("dock", "default"), ("default", "berlin")] {
+        subject
+            .stock
+            .transfer(transfer("A", from, to, 5), None)
+            .await
+            .expect("moved");
+        assert_eq!(subject.row("A").await.backorder_limit, 15);
+    }
+    subject.find("A", Some("berlin"), 7).await;
+    subject.receive_at("A", "berlin", -1).await;
+    let order = subject.sell(&[("A", 2)]).await;
+    assert_eq!(subject.row("A").await.backorder_limit, 13);
+    subject
+        .take_back(order, &[("A", 1)], Some("default"))
+        .await
+        .expect("returned");
+    let mistaken = subject.sell(&[("A", 1)]).await;
+    subject
+        .stock
+        .unfulfill(mistaken, Unfulfill::default(), None)
+        .await
+        .expect("taken back");
+    subject.rename("A", Some("B")).await.expect("renamed");
+    assert_eq!(subject.row("B").await.backorder_limit, 12);
+    assert_eq!(subject.receive("B", 1).await.backorder_limit, 11);
+    assert!(!subject.row("A").await.preorder);
+}
+
+pub(super) async fn a_delivery_does_not_announce_a_short_allotment_again(subject: Subject) {
+    allot(&subject, "A", 20).await;
+    subject.order(&[("A", 20)]).await;
+    allot(&subject, "A", 15).await;
+    let mut tail = tail(&subject).await;
+    assert_eq!(subject.receive("A", 10).await.shortage(), 5);
+    assert_eq!(subject.receive("A", 10).await.shortage(), 0);
+    assert_eq!(changes(&mut tail, SHORTAGE_TOPIC).await, []);
+}
