@@ -12,11 +12,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::postgres::PgQuery;
+use stanchion_store::query::Row;
 use stanchion_store::{StoreError, Transaction, Tx};
 
 use crate::audit::{Breach, Finding};
 use crate::command::Batch;
 use crate::decide::{Plan, View};
+use crate::history::{History, LastCount, PastMovement};
 use crate::model::{FormerSku, LedgerEntry, MovementKind, Outcome, Reservation, StockRow};
 
 pub use crate::decide::Known;
@@ -228,6 +230,24 @@ fn cannot_list() -> StoreError {
 
 fn movement_kind(name: String) -> Result<MovementKind, StoreError> {
     serde_json::from_value(name.into()).map_err(corrupt)
+}
+
+/// Adds a row of the statement for histories.
+fn extend_history(history: &mut History, row: &Row<'_>) -> Result<(), StoreError> {
+    history.last = LastCount {
+        counted_at: row.optional_time("counted_at")?,
+        stopped_at: row.optional_time("stopped_at")?,
+    };
+    if let Some(recorded_at) = row.optional_time("recorded_at")? {
+        history.movements.push(PastMovement {
+            recorded_at,
+            occurred_at: row.time("occurred_at")?,
+            moved: row.get("moved")?,
+            unapplied: row.get("unapplied")?,
+            shipped: row.get("shipped")?,
+        });
+    }
+    Ok(())
 }
 
 fn known_key() -> StoreError {

@@ -8,7 +8,7 @@ use stanchion_kernel::{Author, Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::model::{DEFAULT_LOCATION, Line, Lines, Reservation, StockRow};
-use crate::request::{Adjust, Configure, Count, MAX_COUNT_AGE, Transfer};
+use crate::request::{Adjust, Configure, Count, Transfer};
 
 /// Route of the keys that [`Stock::implicit_key`](crate::Stock::implicit_key) creates.
 pub(crate) const IMPLICIT_ROUTE: &str = "implicit";
@@ -123,8 +123,15 @@ pub enum Step {
         lines: Option<Lines>,
         /// The location that ships them.
         location: Option<String>,
+        /// The time at which they left; `None` for now.
+        occurred_at: Option<Timestamp>,
         /// Whether to refuse an expired reservation.
         only_held: bool,
+    },
+    /// See [`Unfulfill`](crate::Unfulfill).
+    Unfulfill {
+        /// The units to take back; `None` for all that are shipped and not returned.
+        lines: Option<Lines>,
     },
     /// See [`Return`](crate::Return).
     Return {
@@ -132,6 +139,8 @@ pub enum Step {
         lines: Lines,
         /// The location that gets them; `None` if they are not restocked.
         location: Option<String>,
+        /// The time at which they came back; `None` for now.
+        occurred_at: Option<Timestamp>,
     },
     /// See [`Stock::start_counting`](crate::Stock::start_counting).
     StartCounting {
@@ -142,6 +151,8 @@ pub enum Step {
     Release,
     /// Releases the units of a cart if it has expired.
     Expire,
+    /// See [`Expire`](crate::Expire).
+    ExpireNow,
 }
 
 impl Step {
@@ -152,7 +163,10 @@ impl Step {
 
     /// Whether taking the step a second time changes nothing.
     pub(crate) fn is_repeatable(&self) -> bool {
-        matches!(self, Self::Confirm { .. } | Self::Release | Self::Expire)
+        matches!(
+            self,
+            Self::Confirm { .. } | Self::Release | Self::Expire | Self::ExpireNow
+        )
     }
 
     /// Whether the step names a location other than the default one.
@@ -160,9 +174,12 @@ impl Step {
         match self {
             Self::Amend { locations, .. } => locations.is_some(),
             Self::Fulfill { location, .. } | Self::Return { location, .. } => is_other(location),
-            Self::Confirm { .. } | Self::StartCounting { .. } | Self::Release | Self::Expire => {
-                false
-            }
+            Self::Confirm { .. }
+            | Self::StartCounting { .. }
+            | Self::Release
+            | Self::Expire
+            | Self::ExpireNow
+            | Self::Unfulfill { .. } => false,
         }
     }
 }
@@ -272,7 +289,7 @@ impl Batch {
         actions.any(|action| match action {
             Action::Reserve { .. }
             | Action::Update {
-                step: Step::Fulfill { .. },
+                step: Step::Fulfill { .. } | Step::Unfulfill { .. },
                 ..
             } => true,
             Action::Update { seen, step, .. } => {
@@ -290,7 +307,7 @@ impl Batch {
         self.commands.iter().any(|command| match &command.action {
             Action::Reserve { locations, .. } => is_located || !locations.is_empty(),
             Action::Update {
-                step: Step::Release | Step::Expire,
+                step: Step::Release | Step::Expire | Step::ExpireNow,
                 ..
             } => false,
             Action::Update { step, .. } => is_located || step.names_location(),
@@ -310,7 +327,9 @@ impl Batch {
         let lacks_row = LazyCell::new(|| rows.len() < self.skus().len());
         self.commands.iter().any(|command| match &command.action {
             Action::Reserve { .. } => false,
-            Action::Update { step, .. } => matches!(step, Step::StartCounting { .. }) && *lacks_row,
+            Action::Update { step, .. } => {
+                matches!(step, Step::StartCounting { .. } | Step::Unfulfill { .. }) && *lacks_row
+            }
             Action::Adjust(_) | Action::Count { .. } | Action::Transfer(_) => *lacks_row,
             Action::Configure(_) | Action::SetComponents { .. } | Action::Rename { .. } => true,
         })
@@ -336,22 +355,6 @@ impl Batch {
         ids.sort_unstable();
         ids.dedup();
         ids
-    }
-
-    /// The counts whose [history](crate::decide::CountHistory) has to be read. One that is too old is refused without it, because a wrong
-    /// year would otherwise read the SKU's whole ledger while its row is locked.
-    pub fn counts_with_history(&self, now: Timestamp) -> impl Iterator<Item = &Count> {
-        let counts = self
-            .commands
-            .iter()
-            .filter_map(|command| match &command.action {
-                Action::Count { count, .. } => Some(count),
-                _ => None,
-            });
-        counts.filter(move |count| {
-            let is_recent = |at| now.since(at) <= MAX_COUNT_AGE;
-            count.counted_at.map_or(count.only_first, is_recent)
-        })
     }
 
     /// The keys whose first outcome has to be read. A first attempt skips those that it stores in any case, because the unique index

@@ -3,11 +3,13 @@
 mod backorders;
 mod bundles;
 mod carts;
+mod corrections;
 mod counts;
 mod faulty;
 mod feed;
 mod imports;
 mod keys;
+mod late_reports;
 mod ledger;
 mod locations;
 mod orders;
@@ -114,6 +116,20 @@ macro_rules! conformance_cases {
             counts::a_count_from_the_future_or_the_distant_past_is_refused,
             counts::a_late_count_follows_its_product_through_renames,
             counts::losing_or_shipping_more_than_there_is_ranks_as_a_count_of_zero,
+            late_reports::a_report_that_a_count_has_seen_changes_only_the_order_and_the_history,
+            late_reports::a_late_count_applies_what_occurred_after_it_once,
+            late_reports::a_stop_at_zero_takes_its_units_only_from_earlier_deliveries,
+            late_reports::reports_have_the_same_result_in_every_order,
+            late_reports::each_side_of_a_late_transfer_is_judged_by_its_own_location,
+            late_reports::a_shipment_that_a_count_has_seen_needs_no_units,
+            late_reports::a_report_from_the_future_changes_nothing_and_can_be_corrected,
+            late_reports::a_late_report_beside_the_count_that_has_seen_it_adds_nothing,
+            corrections::giving_up_a_cart_never_touches_an_order,
+            corrections::a_payment_beside_giving_up_its_cart_is_always_an_order,
+            corrections::a_shipment_that_is_taken_back_is_confirmed_again,
+            corrections::the_latest_shipment_is_taken_back_first_and_a_counted_one_adds_nothing,
+            corrections::taking_back_restores_only_what_the_shipment_took,
+            corrections::a_shipment_is_not_taken_back_to_a_deleted_location_or_product,
             shortages::a_count_below_the_promises_stops_sales_and_confirmations,
             shortages::the_first_customers_to_pay_get_the_remaining_units,
             shortages::a_short_cart_is_allocated_again_within_its_locations,
@@ -385,6 +401,7 @@ impl Subject {
         let request = Return {
             lines: lines(returned),
             location: location.map(str::to_owned),
+            occurred_at: None,
             if_version: None,
             key: None,
         };

@@ -13,8 +13,10 @@ mod identity;
 mod levels;
 mod lot;
 mod preorder;
+mod report;
 mod settings;
 mod tracking;
+mod unfulfill;
 mod update;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -26,11 +28,11 @@ use stanchion_store::feed::{Change, Kind};
 use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::command::{Action, Batch, Command};
+use crate::history::{Histories, LastCount, Purpose, Shelf};
 use crate::model::{
     BACKORDER, DEFAULT_LOCATION, FormerSku, Level, Location, Movement, MovementKind, Outcome,
     Refusal, Reservation, State, StockRow, Units,
 };
-use crate::request::Count;
 use crate::threshold::Defaults;
 use hold::{Cart, SafetyStock};
 
@@ -57,39 +59,10 @@ pub struct View {
     pub defaults: Defaults,
     /// The reservations of [`Batch::reservations`], after [`Reservation::follow_renames`].
     pub reservations: Vec<Reservation>,
-    /// The history of each of [`Batch::counts_with_history`].
-    pub histories: Vec<CountHistory>,
+    /// The history of each of [`Batch::histories`].
+    pub histories: Histories,
     /// The stored outcomes of [`Batch::keys`].
     pub known: Vec<Known>,
-}
-
-/// The events at a location that decide on a count. They include those under the product's [former SKUs](FormerSku).
-#[derive(Clone, Debug, Default)]
-pub struct CountHistory {
-    /// The SKU of the count.
-    pub sku: String,
-    /// The code of its location.
-    pub location: String,
-    /// Its time, if it has one.
-    pub counted_at: Option<Timestamp>,
-    /// The time of the latest earlier count.
-    pub last_count: Option<Timestamp>,
-    /// The sum of the [physical](MovementKind::is_physical) movements after `counted_at`.
-    pub moved: i64,
-}
-
-impl CountHistory {
-    /// Creates the history of a count.
-    #[must_use]
-    pub fn new(count: &Count, last_count: Option<Timestamp>, moved: i64) -> Self {
-        Self {
-            sku: count.sku.clone(),
-            location: count.location().to_owned(),
-            counted_at: count.counted_at,
-            last_count,
-            moved,
-        }
-    }
 }
 
 /// The stored outcome of an idempotency key.
@@ -113,8 +86,8 @@ pub struct Plan {
     /// The locations, other than the default one, at which a SKU gets units after it had none, and whether each is sellable. The write must
     /// keep them like that until its commit, and fail with a conflict if one is gone or has changed.
     pub restocked: BTreeMap<String, bool>,
-    /// The times of counts by SKU, epoch and location. A later time that is stored already stays.
-    pub counted: BTreeMap<(String, i64, String), Timestamp>,
+    /// The times of counts. A later time that is stored already stays.
+    pub counted: BTreeMap<Shelf, LastCount>,
     /// Renames, in their order. The earlier SKUs of the same product get its new one too.
     pub renamed: Vec<FormerSku>,
     /// New movements.
@@ -171,6 +144,8 @@ struct Entry<'a> {
     /// The code of a location, or [`BACKORDER`].
     place: &'a str,
     delta: Units,
+    unapplied_delta: i64,
+    occurred_at: Option<Timestamp>,
     limit_delta: i64,
     reservation: Option<Uuid>,
     reason: Option<&'a str>,
@@ -190,6 +165,8 @@ impl<'a> Entry<'a> {
             kind,
             place,
             delta: Units::on_shelf(delta),
+            unapplied_delta: 0,
+            occurred_at: None,
             limit_delta: 0,
             reservation: None,
             reason,
@@ -202,7 +179,8 @@ impl<'a> Entry<'a> {
 
     /// Whether it reports something that has happened, and is not a promise of ours. Only such a fact may cause a shortage.
     fn is_fact(&self) -> bool {
-        self.reservation.is_none() || self.kind == MovementKind::Imported
+        let is_taken_back = self.kind == MovementKind::Fulfilled && self.delta.confirmed > 0;
+        self.reservation.is_none() || self.kind == MovementKind::Imported || is_taken_back
     }
 }
 
@@ -216,7 +194,9 @@ struct Decider {
     unsellable: Vec<String>,
     defaults: Defaults,
     reservations: HashMap<Uuid, Reservation>,
-    histories: Vec<CountHistory>,
+    histories: Histories,
+    /// The kind of history that the present command has asked for.
+    purpose: Option<Purpose>,
     known: HashMap<(String, String, String), ([u8; 32], Outcome)>,
     plan: Plan,
     /// The author of the present command.
@@ -275,6 +255,7 @@ impl Decider {
             known: known.collect(),
             plan: Plan::default(),
             author: None,
+            purpose: None,
             undo: None,
         }
     }
@@ -282,6 +263,7 @@ impl Decider {
     /// Returns the stored outcome of the command's key, or decides the command.
     fn respond(&mut self, command: &Command) -> Outcome {
         self.author.clone_from(&command.author);
+        self.purpose = Purpose::of(&command.action);
         let Some(key) = &command.key else {
             return self.decide(&command.action);
         };
@@ -296,7 +278,7 @@ impl Decider {
                     outcome,
                     Outcome::Stale
                         | Outcome::Unexpanded(_)
-                        | Outcome::Refused(Refusal::Expired { .. })
+                        | Outcome::Refused(Refusal::Expired { .. } | Refusal::FutureTime)
                 ) || (is_refused && !command.stores_refusal())
                 {
                     return outcome;
@@ -421,6 +403,8 @@ impl Decider {
             kind: entry.kind,
             location: place.to_owned(),
             on_hand_delta: delta.on_hand,
+            unapplied_delta: entry.unapplied_delta,
+            occurred_at: entry.occurred_at,
             reserved_delta: delta.reserved,
             confirmed_delta: delta.confirmed,
             limit_delta: entry.limit_delta,

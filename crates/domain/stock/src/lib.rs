@@ -13,6 +13,7 @@ pub mod decide;
 mod engine;
 mod error;
 mod former_skus;
+pub mod history;
 mod locations;
 mod locked_rows;
 mod model;
@@ -39,8 +40,8 @@ pub use model::{
     Reservation, Short, State, StockRow, Units,
 };
 pub use request::{
-    Adjust, Amend, Configure, Confirm, Count, Fulfill, MAX_COUNT_AGE, MAX_REASON, MAX_REFERENCE,
-    Release, Reserve, Return, Transfer,
+    Adjust, Amend, Configure, Confirm, Count, Expire, Fulfill, MAX_COUNT_AGE, MAX_REASON,
+    MAX_REFERENCE, Release, Reserve, Return, Transfer, Unfulfill,
 };
 pub use retention::{MIN_RETENTION, OpeningBalance, Removed, Retention};
 pub use stanchion_kernel::{Timestamp, Uuid};

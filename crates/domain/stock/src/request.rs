@@ -8,7 +8,7 @@ use stanchion_store::idempotency::IdempotencyKey;
 use crate::config::StockConfig;
 use crate::error::Invalid;
 use crate::model::{
-    DEFAULT_LOCATION, Lines, Location, MAX_LOCATIONS, MAX_ON_HAND, MAX_QUANTITY, StockRow, is_sku,
+    DEFAULT_LOCATION, Lines, Location, MAX_LOCATIONS, MAX_ON_HAND, MAX_QUANTITY, is_sku,
 };
 
 /// Longest reason of an adjustment, in characters.
@@ -76,11 +76,24 @@ pub struct Fulfill {
     /// Code of the location that ships them; `None` for the locations at which they are allocated. If those lack the units of the `lines`,
     /// free units at other locations take their place.
     pub location: Option<String>,
+    /// The time at which the parcel left, as [`Adjust::occurred_at`].
+    pub occurred_at: Option<Timestamp>,
     /// As [`Confirm::only_held`], because a shipment also confirms a cart.
     pub only_held: bool,
     /// The required version of the reservation.
     pub if_version: Option<i64>,
     /// The caller's idempotency key. Without one, a repeated call is another shipment.
+    pub key: Option<IdempotencyKey>,
+}
+
+/// The correction of a shipment that never happened.
+#[derive(Clone, Debug, Default)]
+pub struct Unfulfill {
+    /// The units to take back; `None` for all that are shipped and not returned.
+    pub lines: Option<Lines>,
+    /// The required version of the reservation.
+    pub if_version: Option<i64>,
+    /// The caller's idempotency key. Without one, a repeated call takes back more units.
     pub key: Option<IdempotencyKey>,
 }
 
@@ -91,9 +104,20 @@ pub struct Return {
     pub lines: Lines,
     /// Code of the location that gets the units; `None` if they are not restocked.
     pub location: Option<String>,
+    /// The time at which the units came back, as [`Adjust::occurred_at`].
+    pub occurred_at: Option<Timestamp>,
     /// The required version of the reservation.
     pub if_version: Option<i64>,
     /// The caller's idempotency key. Without one, a repeated call is another return.
+    pub key: Option<IdempotencyKey>,
+}
+
+/// The early expiry of a cart that its customer has given up.
+#[derive(Clone, Debug, Default)]
+pub struct Expire {
+    /// The required version of the reservation, if it is still held.
+    pub if_version: Option<i64>,
+    /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,
 }
 
@@ -122,6 +146,8 @@ pub struct Count {
     /// Whether to refuse the count if the location has ever had units of the SKU or was counted, so that an old file cannot undo sales.
     /// Units at a location that was deleted count too, because it may be the same one under a new code.
     pub only_first: bool,
+    /// A time after which the location must not have been counted, such as that of a sheet's export.
+    pub unless_counted_since: Option<Timestamp>,
     /// Whether `on_hand` leaves out sold units, as the quantity in another shop's product file does. The units that are confirmed at the
     /// location are then added.
     pub excludes_confirmed: bool,
@@ -140,6 +166,9 @@ pub struct Adjust {
     pub location: Option<String>,
     /// Units to add, or to remove if negative; not 0. A write-off of more than there is ends at 0, and ranks as a count of 0.
     pub delta: i64,
+    /// The time at which the units arrived or left; `None` for now. If the location was counted at or after it, the movement is recorded,
+    /// but `on_hand` stays. It may be any time in the past, or up to 5 seconds ahead of the database's clock.
+    pub occurred_at: Option<Timestamp>,
     /// The reason for people, with 1 to [`MAX_REASON`] characters.
     pub reason: Option<String>,
     /// The required version of the row; 0 if the row must not exist.
@@ -159,6 +188,8 @@ pub struct Transfer {
     pub to: String,
     /// Number of units, 1 to [`MAX_ON_HAND`].
     pub quantity: i64,
+    /// The time at which the units moved, as [`Adjust::occurred_at`]. Each location is judged by its own counts.
+    pub occurred_at: Option<Timestamp>,
     /// The reason for people, with 1 to [`MAX_REASON`] characters.
     pub reason: Option<String>,
     /// The required version of the row.
@@ -217,12 +248,6 @@ impl Count {
     #[must_use]
     pub fn location(&self) -> &str {
         self.location.as_deref().unwrap_or(DEFAULT_LOCATION)
-    }
-
-    /// The epoch of the counted SKU, given the rows of its batch.
-    pub(crate) fn epoch_in(&self, rows: &[StockRow]) -> i64 {
-        let row = rows.iter().find(|row| row.sku == self.sku);
-        row.map_or(0, |row| row.epoch)
     }
 
     pub(crate) fn check(&self) -> Result<(), Invalid> {

@@ -21,6 +21,7 @@ use crate::config::StockConfig;
 use crate::decide::decide;
 use crate::engine::{Engine, only};
 use crate::error::StockError;
+use crate::history::Purpose;
 use crate::model::{Lines, Outcome, Refusal, Reservation, Short, StockRow};
 use crate::observe;
 use crate::request::{
@@ -52,6 +53,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "safety_stock",
             sql: include_str!("../migrations/sqlite/0003_safety_stock.sql"),
         },
+        Migration {
+            version: 4,
+            name: "late_reports",
+            sql: include_str!("../migrations/sqlite/0004_late_reports.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -68,6 +74,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 3,
             name: "safety_stock",
             sql: include_str!("../migrations/postgres/0003_safety_stock.sql"),
+        },
+        Migration {
+            version: 4,
+            name: "late_reports",
+            sql: include_str!("../migrations/postgres/0004_late_reports.sql"),
         },
     ],
 };
@@ -262,7 +273,7 @@ impl Stock {
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::OutOfBounds`], [`Refusal::UnknownLocations`],
-    /// [`Refusal::IsBundle`] or [`Refusal::KeyReused`]; otherwise as for [`Stock::reserve`].
+    /// [`Refusal::IsBundle`], [`Refusal::FutureTime`] or [`Refusal::KeyReused`]; otherwise as for [`Stock::reserve`].
     pub async fn adjust(
         &self,
         mut adjust: Adjust,
@@ -453,6 +464,10 @@ impl Stock {
     async fn run_strategy(&self, command: Command) -> Result<Outcome, StockError> {
         let engine = &self.engine;
         match self.strategy {
+            // A count that changes nothing keeps the row's version, so only the lock orders it with a late report.
+            Strategy::Optimistic if Purpose::of(&command.action).is_some() => {
+                pessimistic::run(engine, engine.batch([command])).await
+            }
             Strategy::Optimistic => optimistic::run(engine, engine.batch([command])).await,
             Strategy::Pessimistic => pessimistic::run(engine, engine.batch([command])).await,
             Strategy::Atomic => atomic::run(engine, engine.batch([command]), engine.until()).await,

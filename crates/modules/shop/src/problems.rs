@@ -40,7 +40,7 @@ problem_kinds! {
     STOCK_UNSHIPPED = "stock-unshipped", CONFLICT, "Orders are not shipped";
     /// The change of an order would remove shipped units; `skus` lists their lines.
     ALREADY_SHIPPED = "already-shipped", CONFLICT, "Units already shipped";
-    /// Returned units cannot be restocked, because the variant that had `sku` was deleted or has become a bundle.
+    /// Shipped units cannot be restocked or taken back, because the variant that had `sku` was deleted or has become a bundle.
     NOT_RESTOCKABLE = "not-restockable", CONFLICT, "Return cannot be restocked";
     /// The request breaks a rule of bundles for the variant `sku`; `reason` says which.
     BUNDLE_CONFLICT = "bundle-conflict", CONFLICT, "Conflict with a bundle";
@@ -70,7 +70,7 @@ problem_kinds! {
     UNKNOWN_LOCATION = "unknown-location", UNPROCESSABLE_ENTITY, "Unknown location";
     /// Units cannot be reserved at or shipped from a location that is not sellable; `locations` lists all such ones.
     UNSELLABLE_LOCATION = "unsellable-location", UNPROCESSABLE_ENTITY, "Location not sellable";
-    /// The return names more units than were shipped and have not come back; `lines` lists them.
+    /// The request names more units than were shipped and have not come back; `lines` lists them.
     MORE_THAN_SHIPPED = "more-than-shipped", UNPROCESSABLE_ENTITY, "Quantity exceeds the shipped units";
     /// The request names more units than the reservation has for it; `lines` lists them.
     MORE_THAN_RESERVED = "more-than-reserved", UNPROCESSABLE_ENTITY, "Quantity exceeds the reservation";
@@ -173,6 +173,18 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ProblemKind::VALIDATION, ShopProblem::MORE_THAN_SHIPPED, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
         ShopProblem::NOT_RESTOCKABLE, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ShopProblem::UNKNOWN_LOCATION,
+    ];
+    /// Problems of taking back a shipment.
+    UnfulfillProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION, ShopProblem::MORE_THAN_SHIPPED, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
+        ShopProblem::NOT_RESTOCKABLE, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ShopProblem::UNKNOWN_LOCATION,
+        ShopProblem::UNSELLABLE_LOCATION, ShopProblem::RESERVATION_SETTLED,
+    ];
+    /// Problems of giving up a cart.
+    ExpireProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED, ShopProblem::STOCK_CONTENDED,
     ];
     /// Problems of releasing a reservation.
     ReleaseProblems = [
@@ -474,6 +486,8 @@ fn refused(refusal: &Refusal) -> Problem {
         Refusal::MoreThanShipped { lines } => {
             because(ShopProblem::MORE_THAN_SHIPPED).with("lines", json!(lines))
         }
+        Refusal::NothingShipped => because(ShopProblem::MORE_THAN_SHIPPED).with("lines", json!([])),
+        Refusal::FutureTime => Problem::invalid("/occurred_at", "must not be in the future"),
         Refusal::HasUnits {
             current: StockRow { sku, .. },
         }

@@ -227,9 +227,19 @@ fn of_orders() -> Vec<Route<Arc<Shop>>> {
             Sales,
         ),
         Route::new(
+            routes!(reservations::unfulfill::unfulfill_reservation),
+            SELL,
+            Writes,
+        ),
+        Route::new(
             routes!(reservations::returns::return_reservation),
             SELL,
             Writes,
+        ),
+        Route::new(
+            routes!(reservations::expire::expire_reservation),
+            SELL,
+            Sales,
         ),
         Route::new(
             routes!(reservations::release::release_reservation),

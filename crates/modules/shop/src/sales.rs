@@ -9,9 +9,9 @@ use stanchion_catalog::Status;
 use stanchion_kernel::{Author, Uuid};
 use stanchion_stock::command::Action;
 use stanchion_stock::{
-    Adjust, Amend, Configure, Confirm, Count, Counted, DefaultThreshold, Fulfill, Line, Lines,
-    Location, LocationEdit, Locations, Refusal, Release, Reservation, Reserve, Return, Short,
-    State, Stock, StockError, StockRow, Transaction, Transfer,
+    Adjust, Amend, Configure, Confirm, Count, Counted, DefaultThreshold, Expire, Fulfill, Line,
+    Lines, Location, LocationEdit, Locations, Refusal, Release, Reservation, Reserve, Return,
+    Short, State, Stock, StockError, StockRow, Transaction, Transfer, Unfulfill,
 };
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Backend, Tx};
@@ -359,7 +359,23 @@ impl Sales {
         Ok(self.stock.take_return(id, returned, None).await?)
     }
 
-    /// Gives up a cart, or cancels the unshipped units of an order.
+    /// Takes back shipments that were recorded by mistake.
+    pub async fn unfulfill(
+        &self,
+        id: Uuid,
+        unfulfill: Unfulfill,
+    ) -> Result<Reservation, ShopError> {
+        self.products.check_writable()?;
+        Ok(self.stock.unfulfill(id, unfulfill, None).await?)
+    }
+
+    /// Gives up a held cart, and leaves any other reservation as it is.
+    pub async fn expire(&self, id: Uuid, expire: Expire) -> Result<Reservation, ShopError> {
+        self.products.check_writable()?;
+        Ok(self.stock.expire(id, expire, None).await?)
+    }
+
+    /// Ends a cart, or cancels the unshipped units of an order.
     pub async fn release(&self, id: Uuid, release: Release) -> Result<Reservation, ShopError> {
         self.products.check_writable()?;
         Ok(self.stock.release(id, release, None).await?)

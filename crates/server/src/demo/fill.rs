@@ -349,6 +349,7 @@ async fn stock_sku(
                 from: DEFAULT_LOCATION.to_owned(),
                 to: STORE.to_owned(),
                 quantity,
+                occurred_at: None,
                 reason: Some("for the shelves".to_owned()),
                 if_version: Some(1),
                 key: None,

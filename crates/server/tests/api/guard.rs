@@ -128,7 +128,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
         // An operator who has paused a wrong bulk change must be able to end it.
         .filter(|route| route.path != "/v1/actions/{id}/cancel")
         .collect();
-    assert_eq!(writes.len(), 33);
+    assert_eq!(writes.len(), 35);
     for (route, has_key) in writes
         .iter()
         .flat_map(|route| [(route, false), (route, true)])
@@ -149,7 +149,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
             .overwrite(route.method.parse().unwrap(), &path)
             .bearer_auth(&key)
             .header("content-type", media_type);
-        if (has_key && route.has_idempotency_key) || path.ends_with("/fulfill") {
+        if (has_key && route.has_idempotency_key) || path.ends_with("fulfill") {
             request = request.header("idempotency-key", "1");
         }
         let response = request.body(body.to_string()).fetch().await;

@@ -34,7 +34,11 @@ fn valid_body(operation: &str) -> Value {
         "count_stock" => json!({"sku": "a", "on_hand": 1}),
         "create_reservation" | "update_reservation" => json!({"lines": lines}),
         "return_reservation" => json!({"lines": lines, "restock": false}),
-        "confirm_reservation" | "fulfill_reservation" | "release_reservation" => json!({}),
+        "confirm_reservation"
+        | "fulfill_reservation"
+        | "unfulfill_reservation"
+        | "expire_reservation"
+        | "release_reservation" => json!({}),
         _ => panic!("add a body for {operation}, and test its retry beside its other tests"),
     }
 }

@@ -162,7 +162,7 @@ async fn no_route_ignores_a_precondition(shop: Shop) {
         }
         for (name, value, expected) in cases {
             let mut request = shop.request(&method, &route).header(name, value);
-            if route.ends_with("/fulfill") {
+            if route.ends_with("fulfill") {
                 request = request.header("idempotency-key", name);
             }
             let request = if method == "GET" {

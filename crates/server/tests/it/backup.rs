@@ -265,7 +265,10 @@ async fn fill_orders(server: &Server) -> [String; 4] {
         .await;
     let returns = format!("/v1/reservations/{}/returns", id_of(&order));
     server
-        .post(&returns, json!({"lines": pots(1), "location": "damaged"}))
+        .post(
+            &returns,
+            json!({"lines": pots(1), "location": "damaged", "occurred_at": "0001-01-01T00:00:00Z"}),
+        )
         .await;
     server
         .ok(Method::PATCH, &product, json!({"sku": "PAN"}))

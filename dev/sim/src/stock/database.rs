@@ -16,6 +16,7 @@ use stanchion_kernel::Uuid;
 use stanchion_stock::backend::{DueSearch, RowLock};
 use stanchion_stock::command::{Action, Batch};
 use stanchion_stock::decide::{Plan, View};
+use stanchion_stock::history::Histories;
 use stanchion_stock::{Defaults, Location, Outcome, Reservation, StockRow};
 use stanchion_store::StoreError;
 
@@ -115,16 +116,17 @@ impl Database {
             sellable: code != DAMAGED,
             public: false,
         });
-        let view = View {
+        let mut view = View {
             now: at,
             defaults: Defaults::default(),
             locations: locations.filter(|_| batch.needs_locations(&rows)).collect(),
             rows,
-            histories: tables.histories(batch, at),
+            histories: Histories::new(),
             uncounted: batch.skus().into_iter().filter(is_read).collect(),
             reservations: tables.reservations_of(batch),
             known: tables.known(batch, at),
         };
+        view.histories = tables.histories(batch, &view);
         Seen {
             view,
             uncounted: tables.uncounted.clone(),

@@ -182,6 +182,7 @@ impl Shop for SimulatedShop {
         let returned = Return {
             lines: lines(sku, 1),
             location: Some(location.to_owned()),
+            occurred_at: None,
             if_version: None,
             key: None,
         };

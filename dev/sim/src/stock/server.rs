@@ -256,21 +256,28 @@ async fn update(
         Step::Fulfill {
             lines,
             location,
+            occurred_at,
             only_held,
         } => {
             let fulfill = Fulfill {
                 lines,
                 location,
+                occurred_at,
                 only_held,
                 if_version,
                 key,
             };
             stock.fulfill(id, fulfill, None).await
         }
-        Step::Return { lines, location } => {
+        Step::Return {
+            lines,
+            location,
+            occurred_at,
+        } => {
             let returned = Return {
                 lines,
                 location,
+                occurred_at,
                 if_version,
                 key,
             };
@@ -278,6 +285,9 @@ async fn update(
         }
         Step::Release => stock.release(id, Release { if_version, key }, None).await,
         Step::StartCounting { .. } => unreachable!("a switch needs a shared transaction"),
+        Step::Unfulfill { .. } | Step::ExpireNow => {
+            unreachable!("only the month takes these steps")
+        }
         Step::Expire => unreachable!("only sweepers expire reservations"),
     }
 }

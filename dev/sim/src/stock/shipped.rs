@@ -44,8 +44,9 @@ pub(super) fn decide_with(
         }
         (Some(Wrong::CountsAsOfArrival), _) => {
             view.histories
-                .iter_mut()
-                .for_each(|history| history.moved = 0);
+                .values_mut()
+                .flat_map(|history| &mut history.movements)
+                .for_each(|movement| movement.moved = 0);
         }
         _ => {}
     }

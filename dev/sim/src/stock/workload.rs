@@ -331,6 +331,7 @@ impl Workload {
         Step::Fulfill {
             lines: is_partial.then(|| self.some_of(seen, |line| line.quantity - line.fulfilled)),
             location: self.location().filter(|_| self.random.permille(400)),
+            occurred_at: None,
             only_held: self.random.permille(150),
         }
     }
@@ -342,6 +343,7 @@ impl Workload {
         Step::Return {
             lines: self.some_of(seen, |line| line.fulfilled - line.returned),
             location: self.random.permille(800).then_some(location),
+            occurred_at: None,
         }
     }
 

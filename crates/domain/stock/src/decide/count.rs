@@ -7,18 +7,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_kernel::Uuid;
 
 use super::allocate::Owner;
 use super::levels::check_bounds;
-use super::{CountHistory, Decider, Entry};
+use super::{Decider, Entry};
+use crate::history::{CLOCK_SKEW, History, LastCount};
 use crate::model::{
     BACKORDER, HeldLine, MAX_QUANTITY, MovementKind, Outcome, Refusal, Reservation, State, StockRow,
 };
 use crate::request::{Count, MAX_COUNT_AGE};
-
-/// Time by which the clock of a warehouse may be ahead of the database's.
-const CLOCK_SKEW: Duration = Duration::from_secs(5);
 
 impl Decider {
     pub(super) fn count(
@@ -30,9 +28,13 @@ impl Decider {
         let sku = &count.sku;
         let location = count.location();
         let current = self.own_stock(sku, None)?;
-        let history = self.history(count);
-        self.check_count(count, &current, history.last_count)?;
-        let counted = (count.on_hand.max(0) + history.moved).max(0);
+        let history = self.history(sku, location);
+        self.check_count(count, &current, &history)?;
+        let moved = count
+            .counted_at
+            .map_or(0, |at| history.moved_after(at).sum());
+        let updated = count.on_hand.max(0) + moved;
+        let counted = updated.max(0);
         let on_hand = current.on_hand_at(location);
         let confirmed = if count.excludes_confirmed {
             current.at(location).confirmed
@@ -46,8 +48,16 @@ impl Decider {
         };
         let delta = counted + confirmed - on_hand;
         self.record_count(sku, location, count.counted_at.unwrap_or(self.now));
-        let entry = Entry::on_shelf(MovementKind::Counted, location, delta, reason);
-        if delta != 0 {
+        let mut entry = Entry::on_shelf(MovementKind::Counted, location, delta, reason);
+        // More units have left than the count found, so a delivery may be unreported. The shortfall begins right after the count.
+        if updated < 0 {
+            entry.unapplied_delta = updated;
+            entry.occurred_at = count
+                .counted_at
+                .map(|at| at.saturating_add(Duration::from_micros(1)));
+            self.record_stop(sku, location, entry.occurred_at);
+        }
+        if delta != 0 || updated < 0 {
             return Ok(Outcome::Changed(self.restock(sku, entry)));
         }
         Ok(match self.row(sku) {
@@ -58,17 +68,12 @@ impl Decider {
         })
     }
 
-    fn check_count(
-        &self,
-        count: &Count,
-        row: &StockRow,
-        last_count: Option<Timestamp>,
-    ) -> Result<(), Refusal> {
+    fn check_count(&self, count: &Count, row: &StockRow, history: &History) -> Result<(), Refusal> {
         let location = count.location();
         let current = row.clone();
         let others = || row.elsewhere.keys();
         // A deleted location may be back under another code.
-        let is_first = last_count.is_none()
+        let is_first = history.last == LastCount::default()
             && !row.was_stocked(location)
             && row.on_hand_at(location) == 0
             && others().all(|code| self.is_location(code));
@@ -87,7 +92,9 @@ impl Decider {
             if at > self.now.saturating_add(CLOCK_SKEW) || self.now.since(at) > MAX_COUNT_AGE {
                 return Err(Refusal::CountTime);
             }
-            if last_count >= Some(at) {
+            // A write-off that stopped at 0 may only mean "all of them", so an earlier count cannot be brought up to date.
+            let has_stopped = history.shortfalls(at).keys().any(|left_at| *left_at > at);
+            if history.last.counted_at >= Some(at) || has_stopped {
                 return Err(Refusal::Superseded);
             }
         }
@@ -97,51 +104,13 @@ impl Decider {
         {
             return Err(Refusal::CountConflict { current });
         }
+        if count
+            .unless_counted_since
+            .is_some_and(|since| history.last.counted_at > Some(since))
+        {
+            return Err(Refusal::CountedSince);
+        }
         Ok(())
-    }
-
-    /// Returns the stored history of a count, together with the earlier commands of this batch.
-    fn history(&self, count: &Count) -> CountHistory {
-        let location = count.location();
-        let stored = self.histories.iter().find(|history| {
-            history.sku == count.sku
-                && history.location == location
-                && history.counted_at == count.counted_at
-        });
-        let mut history = stored.cloned().unwrap_or_default();
-        let key = (
-            count.sku.clone(),
-            self.epoch(&count.sku),
-            location.to_owned(),
-        );
-        history.last_count = history.last_count.max(self.plan.counted.get(&key).copied());
-        if count.counted_at.is_some_and(|at| at < self.now) {
-            let planned = self.plan.movements.iter().filter(|movement| {
-                movement.kind.is_physical()
-                    && movement.sku == count.sku
-                    && movement.location == location
-            });
-            history.moved += planned.map(|movement| movement.on_hand_delta).sum::<i64>();
-        }
-        history
-    }
-
-    fn record_count(&mut self, sku: &str, location: &str, at: Timestamp) {
-        let key = (sku.to_owned(), self.epoch(sku), location.to_owned());
-        let latest = self.plan.counted.entry(key).or_insert(at);
-        *latest = at.max(*latest);
-    }
-
-    /// Returns how many of the units that leave a location were on its shelf according to us.
-    ///
-    /// If more leave than that, our number was wrong, and the movement does not say how many really left. An earlier count could not be
-    /// brought up to date, so this ranks as a count of 0.
-    pub(super) fn take_from_shelf(&mut self, sku: &str, location: &str, quantity: i64) -> i64 {
-        let on_hand = self.row(sku).map_or(0, |row| row.on_hand_at(location));
-        if quantity > on_hand {
-            self.record_count(sku, location, self.now);
-        }
-        quantity.min(on_hand)
     }
 
     /// Sets the units of the SKU's imported reservation at the location of a count, or its backorders if the count has none.

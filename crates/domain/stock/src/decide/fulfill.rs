@@ -8,6 +8,8 @@
 //! order's own tent after a transfer, and booking the parcel in Berlin would put it on sale again. A wrong guess only hides one tent until
 //! Paris is counted.
 
+use stanchion_kernel::Timestamp;
+
 use super::allocate::{Owner, owned};
 use super::levels::check_bounds;
 use super::update::{check_none_short, exceeding, short_line};
@@ -17,6 +19,7 @@ use crate::model::{
 };
 
 /// The source of a shipment.
+#[derive(Clone)]
 struct Shipment<'a> {
     owner: Owner,
     /// The only location that ships, if the caller has named one.
@@ -25,6 +28,7 @@ struct Shipment<'a> {
     suppliers: Vec<String>,
     /// Whether allocated units ship even if they are not on the shelf.
     is_reported: bool,
+    occurred_at: Option<Timestamp>,
 }
 
 impl Shipment<'_> {
@@ -41,6 +45,7 @@ impl Decider {
         order: &mut Reservation,
         named: Option<&Lines>,
         location: Option<&String>,
+        occurred_at: Option<Timestamp>,
     ) -> Result<(), Refusal> {
         let unshipped = |line: &HeldLine| line.quantity - line.fulfilled;
         if let Some(lines) = named.and_then(|named| exceeding(named, &order.lines, unshipped)) {
@@ -54,6 +59,7 @@ impl Decider {
                 None => owned(self.candidates(&order.locations, &order.lines)),
             },
             is_reported: named.is_some(),
+            occurred_at,
         };
         let mut short = Vec::new();
         let mut unshelved = Vec::new();
@@ -65,7 +71,10 @@ impl Decider {
             let counted = line.parts().iter().filter(|part| part.counted);
             let possible = counted.map(|part| {
                 let each = part.quantity / quantity;
-                let exempt = self.uncounted_backorders(part);
+                let exempt = match self.counted_supplier(&part.sku, &shipment) {
+                    Some(_) => part.quantity,
+                    None => self.uncounted_backorders(part),
+                };
                 (self.shippable(part, &shipment, exempt) / each, &part.sku)
             });
             let scarcest = possible.min().filter(|(lines, _)| *lines < wanted);
@@ -93,14 +102,26 @@ impl Decider {
         check_none_short(short)
     }
 
-    /// Returns the number of units of a part that can ship, if `exempt` of its backorders need no stock.
+    /// Returns a location that can supply a reported parcel without free units, because its last count no longer included them. If there
+    /// are several suppliers, that must hold for all of them.
+    fn counted_supplier<'a>(&self, sku: &str, shipment: &'a Shipment<'_>) -> Option<&'a String> {
+        let is_counted = |code: &String| self.is_counted_since(sku, code, shipment.occurred_at);
+        shipment
+            .suppliers
+            .first()
+            .filter(|_| shipment.is_reported && shipment.suppliers.iter().all(is_counted))
+    }
+
+    /// Returns the number of units of a part that can ship, if `exempt` of those that have to move need no stock.
     fn shippable(&self, part: &HeldLine, shipment: &Shipment<'_>, exempt: i64) -> i64 {
         let mut ready = 0;
         let mut movable = 0;
         for (place, units) in part.unshipped() {
             if !shipment.ships_from(place) {
                 movable += units;
-            } else if shipment.is_reported {
+            } else if shipment.is_reported
+                || self.is_counted_since(&part.sku, place, shipment.occurred_at)
+            {
                 ready += units;
             } else {
                 ready += units.min(self.units(&part.sku, place).on_hand);
@@ -132,16 +153,47 @@ impl Decider {
             .unshipped()
             .filter(|(place, _)| shipment.is_reported && shipment.ships_from(place));
         let unshelved = left.min(reported.map(|(_, units)| units).sum());
-        self.ship_from_suppliers(part, left - unshelved, shipment, |place| {
-            !shipment.ships_from(place)
-        });
+        left -= unshelved;
+        left -= self.ship_from_suppliers(part, left, shipment, |place| !shipment.ships_from(place));
+        if let Some(supplier) = self.counted_supplier(&part.sku, shipment) {
+            self.ship_from_counted(part, left, shipment, supplier);
+        }
         unshelved
+    }
+
+    /// Ships units from a [counted supplier](Self::counted_supplier). They move there as imported ones, which need no stock.
+    fn ship_from_counted(
+        &mut self,
+        part: &mut HeldLine,
+        mut quantity: i64,
+        shipment: &Shipment<'_>,
+        supplier: &str,
+    ) {
+        for (place, units) in self.weakest_first(part) {
+            let units = units.min(quantity);
+            if units > 0 && !shipment.ships_from(&place) {
+                self.promise(shipment.owner, part, MovementKind::Amended, &place, -units);
+                self.promise(
+                    shipment.owner,
+                    part,
+                    MovementKind::Imported,
+                    supplier,
+                    units,
+                );
+                quantity -= self.ship_allocated(part, units, shipment, false);
+            }
+        }
     }
 
     /// Ships allocated units that are not on their shelf. Free units replace them as far as possible.
     fn ship_unshelved(&mut self, part: &mut HeldLine, quantity: i64, shipment: &Shipment<'_>) {
+        // A location that was counted since would lose nothing, so a wrong guess there would leave the units on sale.
+        let mut guess = shipment.clone();
+        guess
+            .suppliers
+            .retain(|code| !self.is_counted_since(&part.sku, code, shipment.occurred_at));
         let replaced =
-            self.ship_from_suppliers(part, quantity, shipment, |place| shipment.ships_from(place));
+            self.ship_from_suppliers(part, quantity, &guess, |place| shipment.ships_from(place));
         self.ship_allocated(part, quantity - replaced, shipment, true);
     }
 
@@ -176,19 +228,20 @@ impl Decider {
         for allocation in &mut part.allocations {
             let location = &allocation.location;
             let mut units = left.min(allocation.quantity - allocation.fulfilled);
-            if !ignores_shelf {
+            if !ignores_shelf && !self.is_counted_since(sku, location, shipment.occurred_at) {
                 units = units.min(self.units(sku, location).on_hand);
             }
             if units > 0 && shipment.ships_from(location) {
                 let delta = Units {
-                    on_hand: self.take_from_shelf(sku, location, units),
+                    on_hand: units,
                     ..Units::promised(units, true)
                 };
                 let id = shipment.owner.id;
-                self.change(
-                    sku,
-                    Entry::of_reservation(id, MovementKind::Fulfilled, location, -delta),
-                );
+                let entry = Entry {
+                    occurred_at: shipment.occurred_at,
+                    ..Entry::of_reservation(id, MovementKind::Fulfilled, location, -delta)
+                };
+                self.report(sku, entry);
                 allocation.fulfilled += units;
                 left -= units;
             }
@@ -202,10 +255,11 @@ impl Decider {
         order: &mut Reservation,
         returned: &Lines,
         location: Option<&str>,
+        occurred_at: Option<Timestamp>,
     ) -> Result<(), Refusal> {
+        self.check_past(occurred_at)?;
         self.check_locations(location.as_slice())?;
-        let returnable = |line: &HeldLine| line.fulfilled - line.returned;
-        if let Some(lines) = exceeding(returned, &order.lines, returnable) {
+        if let Some(lines) = exceeding(returned, &order.lines, HeldLine::returnable) {
             return Err(Refusal::MoreThanShipped { lines });
         }
         for wanted in returned.iter() {
@@ -226,8 +280,10 @@ impl Decider {
                 }
                 check_bounds(&row, location, units)?;
                 let delta = Units::on_shelf(units);
-                let entry =
-                    Entry::of_reservation(order.id, MovementKind::Returned, location, delta);
+                let entry = Entry {
+                    occurred_at,
+                    ..Entry::of_reservation(order.id, MovementKind::Returned, location, delta)
+                };
                 self.restock(&part.sku, entry);
             }
             line.returned = total;

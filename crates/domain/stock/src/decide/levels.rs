@@ -9,16 +9,19 @@ use crate::request::{Adjust, Transfer};
 impl Decider {
     pub(super) fn adjust(&mut self, adjust: &Adjust) -> Result<Outcome, Refusal> {
         let location = adjust.location.as_deref().unwrap_or(DEFAULT_LOCATION);
+        self.check_past(adjust.occurred_at)?;
         self.check_locations(&[location])?;
         let current = self.own_stock(&adjust.sku, adjust.if_version)?;
-        let (kind, delta) = if adjust.delta > 0 {
+        let kind = if adjust.delta > 0 {
             check_bounds(&current, location, adjust.delta)?;
-            (MovementKind::Received, adjust.delta)
+            MovementKind::Received
         } else {
-            let taken = self.take_from_shelf(&adjust.sku, location, -adjust.delta);
-            (MovementKind::Adjusted, -taken)
+            MovementKind::Adjusted
         };
-        let entry = Entry::on_shelf(kind, location, delta, adjust.reason.as_deref());
+        let entry = Entry {
+            occurred_at: adjust.occurred_at,
+            ..Entry::on_shelf(kind, location, adjust.delta, adjust.reason.as_deref())
+        };
         Ok(Outcome::Changed(self.restock(&adjust.sku, entry)))
     }
 
@@ -28,14 +31,22 @@ impl Decider {
             from,
             to,
             quantity,
+            occurred_at,
             ..
         } = transfer;
+        self.check_past(*occurred_at)?;
         self.check_locations(&[from, to])?;
         let current = self.own_stock(sku, transfer.if_version)?;
-        check_bounds(&current, from, -quantity)?;
+        if self.is_counted_since(sku, from, *occurred_at) {
+            check_bounds(&current, to, *quantity)?;
+        } else {
+            check_bounds(&current, from, -quantity)?;
+        }
         let reason = transfer.reason.as_deref();
-        let entry =
-            |location, delta| Entry::on_shelf(MovementKind::Transferred, location, delta, reason);
+        let entry = |location, delta| Entry {
+            occurred_at: *occurred_at,
+            ..Entry::on_shelf(MovementKind::Transferred, location, delta, reason)
+        };
         self.restock(sku, entry(from, -quantity));
         Ok(Outcome::Changed(self.restock(sku, entry(to, *quantity))))
     }
@@ -59,16 +70,20 @@ impl Decider {
 
     /// Changes the units on hand, and returns the row afterwards.
     pub(super) fn restock(&mut self, sku: &str, entry: Entry<'_>) -> StockRow {
-        let locations = self.locations.clone();
-        let row = self.change(sku, entry);
-        // The entries of deleted locations keep old files from undoing sales, but they must not pile up without a bound.
-        if row.elsewhere.len() > 2 * MAX_LOCATIONS {
-            row.elsewhere
-                .retain(|code, units| !units.is_empty() || locations.contains(code));
+        if entry.kind.is_physical() {
+            self.report(sku, entry);
+        } else {
+            self.change(sku, entry);
         }
-        let row = row.clone();
+        // The entries of deleted locations keep old files from undoing sales, but they must not pile up without a bound.
+        if let Some(row) = self.rows.get_mut(sku).and_then(|slot| slot.now.as_mut())
+            && row.elsewhere.len() > 2 * MAX_LOCATIONS
+        {
+            row.elsewhere
+                .retain(|code, units| !units.is_empty() || self.locations.contains(code));
+        }
         self.announce(sku);
-        row
+        self.row_or_new(sku)
     }
 }
 

@@ -1,6 +1,7 @@
 //! The state machine of a reservation: which [`Step`] is allowed when, and how reservations end.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use stanchion_store::feed::{Change, Kind};
 
@@ -35,6 +36,10 @@ impl Decider {
             if *step == Step::Expire {
                 return Ok(Outcome::Updated(reservation));
             }
+        }
+        // There is no cart to give up, whichever version the caller has seen.
+        if *step == Step::ExpireNow && reservation.state != State::Held {
+            return Ok(Outcome::Updated(reservation));
         }
         if is_done(&reservation, step) {
             return if meets_precondition(&reservation, step, if_version, true) {
@@ -89,21 +94,36 @@ impl Decider {
             Step::Fulfill {
                 lines,
                 location,
+                occurred_at,
                 only_held,
             } => {
+                self.check_past(*occurred_at)?;
                 self.check_sellable(location.as_slice())?;
                 if reservation.state != State::Confirmed
                     && let Some(undecided) = self.confirm(reservation, None, *only_held)?
                 {
                     return Ok(Some(undecided));
                 }
-                self.fulfill(reservation, lines.as_ref(), location.as_ref())?;
+                self.fulfill(reservation, lines.as_ref(), location.as_ref(), *occurred_at)?;
             }
-            Step::Return { lines, location } => {
-                self.take_return(reservation, lines, location.as_deref())?;
+            Step::Unfulfill { lines } => self.unfulfill(reservation, lines.as_ref())?,
+            Step::Return {
+                lines,
+                location,
+                occurred_at,
+            } => {
+                self.take_return(reservation, lines, location.as_deref(), *occurred_at)?;
             }
             Step::StartCounting { skus } => self.start_counting_order(reservation, skus),
             Step::Release => self.end(reservation, State::Released),
+            Step::ExpireNow => {
+                // The database requires a lifetime.
+                let earliest = reservation
+                    .created_at
+                    .saturating_add(Duration::from_micros(1));
+                reservation.expires_at = self.now.max(earliest);
+                self.end(reservation, State::Expired);
+            }
             Step::Expire => {}
         }
         Ok(None)
@@ -213,12 +233,13 @@ fn was_confirmed_with(order: &Reservation, paid: &Lines) -> bool {
 fn is_allowed(reservation: &Reservation, step: &Step) -> bool {
     let state = reservation.state;
     match step {
-        Step::Amend { ttl: Some(_), .. } => state == State::Held,
+        Step::Amend { ttl: Some(_), .. } | Step::ExpireNow => state == State::Held,
         Step::Amend { .. } => state.is_open(),
         Step::Confirm { .. } => matches!(state, State::Held | State::Expired),
         Step::Fulfill { .. } | Step::Release => state.is_open() || state == State::Expired,
         // Its lines say whether anything was shipped.
         Step::Return { .. } => true,
+        Step::Unfulfill { .. } => state != State::Released,
         Step::StartCounting { .. } => state == State::Confirmed,
         Step::Expire => false,
     }

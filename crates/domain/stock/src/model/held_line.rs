@@ -91,6 +91,11 @@ impl HeldLine {
             .filter(|(_, quantity)| *quantity > 0)
     }
 
+    /// Number of shipped units that have not come back.
+    pub(crate) fn returnable(&self) -> i64 {
+        self.fulfilled - self.returned
+    }
+
     /// Whether a part has one of these SKUs, and waits for a shipment without holding units.
     pub(crate) fn awaits_uncounted(&self, skus: &[String]) -> bool {
         !self.counted && self.fulfilled < self.quantity && skus.contains(&self.sku)

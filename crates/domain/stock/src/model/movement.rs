@@ -30,7 +30,7 @@ pub enum MovementKind {
     Confirmed,
     /// Unshipped orders were taken over from another shop system, or from the time when the SKU was not tracked.
     Imported,
-    /// Confirmed units were shipped.
+    /// Confirmed units were shipped. If `confirmed` rises instead, a shipment was taken back.
     Fulfilled,
     /// Shipped units came back, and were restocked.
     Returned,
@@ -90,6 +90,11 @@ pub struct Movement {
     pub reserved_delta: i64,
     /// The change of `confirmed`.
     pub confirmed_delta: i64,
+    /// The reported change of `on_hand` minus the applied one. They differ if a count had already seen the units move, or if `on_hand`
+    /// stopped at 0.
+    pub unapplied_delta: i64,
+    /// The time at which the units moved; `None` for the time of the movement.
+    pub occurred_at: Option<Timestamp>,
     /// The change of the backorder limit. With it, the audit knows the limit at the time of each promise.
     pub limit_delta: i64,
     /// The reservation that caused the movement.
@@ -131,4 +136,13 @@ pub struct LedgerEntry {
     /// Time of the movement, by the database's clock.
     #[schema(value_type = String, format = DateTime)]
     pub at: Timestamp,
+    /// Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime, nullable = false)]
+    pub occurred_at: Option<Timestamp>,
+    /// The reported change minus `on_hand_delta`, if they differ: a count had already seen the units move, or `on_hand` stopped at 0. A
+    /// movement that makes up for such a stop has the opposite of its `on_hand_delta`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub unapplied_delta: Option<i64>,
 }

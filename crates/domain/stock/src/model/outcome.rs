@@ -103,21 +103,24 @@ pub enum Refusal {
         /// The lines that are too large. Their `available` is the largest quantity allowed.
         lines: Vec<Short>,
     },
-    /// A return names more units than were shipped and have not come back yet.
-    #[error("the return exceeds the shipped units: {}", list(.lines))]
+    /// A return or a correction names more units than were shipped and have not come back yet.
+    #[error("the request exceeds the units that are shipped and not returned: {}", list(.lines))]
     MoreThanShipped {
         /// The lines that are too large. Their `available` is the largest quantity allowed.
         lines: Vec<Short>,
     },
+    /// There is no shipment to take back.
+    #[error("the reservation has no units that are shipped and not returned")]
+    NothingShipped,
     /// The change of an order would remove shipped units.
     #[error("units of {} were shipped already: keep them in the order, and record a return", .skus.join(", "))]
     AlreadyShipped {
         /// The SKUs of the lines that are too small or missing.
         skus: Vec<String>,
     },
-    /// Returned units cannot be restocked, because their product was deleted or has become a bundle.
+    /// Shipped units cannot be restocked or taken back, because their product was deleted or has become a bundle.
     #[error(
-        "the shipped product {sku} no longer has a stock: record its return without restocking"
+        "the shipped product {sku} no longer has a stock: it can only be returned without restocking"
     )]
     NotRestockable {
         /// The SKU that the product had.
@@ -153,6 +156,12 @@ pub enum Refusal {
     /// The time of a count is in the future, or more than [`MAX_COUNT_AGE`](crate::MAX_COUNT_AGE) ago.
     #[error("`counted_at` must be within the last 7 days, and not in the future")]
     CountTime,
+    /// The location was counted after [`Count::unless_counted_since`](crate::Count::unless_counted_since).
+    #[error("the location has been counted in the meantime")]
+    CountedSince,
+    /// The time at which units moved is in the future. This is never stored under an idempotency key.
+    #[error("`occurred_at` must not be in the future")]
+    FutureTime,
     /// A SKU with confirmed units cannot be given up.
     #[error("{} units of {} are paid for and not shipped: fulfill or release their reservations first", .current.confirmed, .current.sku)]
     Unshipped {
@@ -218,6 +227,9 @@ impl Refusal {
             Self::AlreadyStocked { .. } => "already_stocked",
             Self::Superseded => "superseded",
             Self::CountTime => "count_time",
+            Self::CountedSince => "counted_since",
+            Self::FutureTime => "future_time",
+            Self::NothingShipped => "nothing_shipped",
             Self::Unshipped { .. } => "unshipped",
             Self::HasUnits { .. } => "has_units",
             Self::IsBundle { .. } => "is_bundle",

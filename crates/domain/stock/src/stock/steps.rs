@@ -10,7 +10,8 @@ use crate::command::{Action, Step};
 use crate::error::StockError;
 use crate::model::{Outcome, Refusal, Reservation};
 use crate::request::{
-    Amend, Confirm, Fulfill, Release, Return, check_key, check_location, check_locations, check_ttl,
+    Amend, Confirm, Expire, Fulfill, Release, Return, Unfulfill, check_key, check_location,
+    check_locations, check_ttl,
 };
 
 impl Stock {
@@ -66,8 +67,8 @@ impl Stock {
     /// A held or expired cart is confirmed as a whole in the same transaction, so a till needs only this call.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::Insufficient`] if a named line cannot ship, or if nothing can; otherwise as for
-    /// [`Stock::confirm`].
+    /// [`StockError::Refused`] with [`Refusal::Insufficient`] if a named line cannot ship, or if nothing can, or with
+    /// [`Refusal::FutureTime`]; otherwise as for [`Stock::confirm`].
     pub async fn fulfill(
         &self,
         id: Uuid,
@@ -78,9 +79,30 @@ impl Stock {
         let step = Step::Fulfill {
             lines: fulfill.lines,
             location: fulfill.location,
+            occurred_at: fulfill.occurred_at,
             only_held: fulfill.only_held,
         };
         self.take_step(id, step, fulfill.if_version, fulfill.key, tx)
+            .await
+    }
+
+    /// Takes back shipments that were recorded by mistake, the latest first. Their units are confirmed again, so none becomes available.
+    ///
+    /// It restores what the shipments took from `on_hand`, unless their location was counted since. That can leave the SKU short.
+    ///
+    /// # Errors
+    /// [`StockError::Refused`] with [`Refusal::Settled`] for a released order, with [`Refusal::NothingShipped`], or with
+    /// [`Refusal::UnsellableLocations`]; otherwise as for [`Stock::take_return`].
+    pub async fn unfulfill(
+        &self,
+        id: Uuid,
+        unfulfill: Unfulfill,
+        tx: Option<&mut dyn Transaction>,
+    ) -> Result<Reservation, StockError> {
+        let step = Step::Unfulfill {
+            lines: unfulfill.lines,
+        };
+        self.take_step(id, step, unfulfill.if_version, unfulfill.key, tx)
             .await
     }
 
@@ -99,12 +121,28 @@ impl Stock {
         let step = Step::Return {
             lines: returned.lines,
             location: returned.location,
+            occurred_at: returned.occurred_at,
         };
         self.take_step(id, step, returned.if_version, returned.key, tx)
             .await
     }
 
-    /// Gives up a cart, or cancels the unshipped units of an order. A released reservation cannot be confirmed any more. Repeating the
+    /// Gives up a held cart by letting it expire now. A payment can still confirm it while its units are available. A reservation in any
+    /// other state is returned unchanged, so this never cancels an order.
+    ///
+    /// # Errors
+    /// [`StockError::Refused`] with [`Refusal::NoReservation`] or [`Refusal::ReservationChanged`]; otherwise as for [`Stock::reserve`].
+    pub async fn expire(
+        &self,
+        id: Uuid,
+        expire: Expire,
+        tx: Option<&mut dyn Transaction>,
+    ) -> Result<Reservation, StockError> {
+        self.take_step(id, Step::ExpireNow, expire.if_version, expire.key, tx)
+            .await
+    }
+
+    /// Ends a cart, or cancels the unshipped units of an order. A released reservation cannot be confirmed any more. Repeating the
     /// call changes nothing.
     ///
     /// # Errors

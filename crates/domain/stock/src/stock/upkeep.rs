@@ -68,7 +68,7 @@ impl Stock {
         let mut page = Page::default();
         let mut parts = vec![due];
         while let Some(mut part) = parts.pop() {
-            match self.expire(&part, until).await {
+            match self.expire_together(&part, until).await {
                 Ok(count) => page.ended += count,
                 Err(StockError::Store(StoreError::Busy(reason))) => {
                     if !self.engine.find_locked(skus(&part)).await? {
@@ -92,7 +92,11 @@ impl Stock {
     }
 
     /// Ends expired reservations in one transaction, and returns their number.
-    async fn expire(&self, due: &[Reservation], until: Duration) -> Result<usize, StockError> {
+    async fn expire_together(
+        &self,
+        due: &[Reservation],
+        until: Duration,
+    ) -> Result<usize, StockError> {
         if due.is_empty() {
             return Ok(0);
         }

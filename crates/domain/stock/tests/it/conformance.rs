@@ -12,6 +12,8 @@ macro_rules! concurrency_cases {
             reservations::exhausted_attempts_return_the_current_row,
             settlements::exactly_one_of_a_payment_and_the_release_of_its_cart_wins,
             shipments::concurrent_shipments_and_returns_stay_within_their_order,
+            late_reports::a_late_report_beside_the_count_that_has_seen_it_adds_nothing,
+            corrections::a_payment_beside_giving_up_its_cart_is_always_an_order,
             shortages::the_first_customers_to_pay_get_the_remaining_units,
             unsellable::a_delivery_during_a_switch_follows_the_flag_that_stays,
             carts::a_line_follows_its_record_when_the_switch_changes,

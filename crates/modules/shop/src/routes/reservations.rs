@@ -2,11 +2,13 @@
 
 pub(crate) mod confirm;
 pub(crate) mod create;
+pub(crate) mod expire;
 pub(crate) mod fulfill;
 pub(crate) mod get;
 pub(crate) mod list;
 pub(crate) mod release;
 pub(crate) mod returns;
+pub(crate) mod unfulfill;
 pub(crate) mod update;
 
 use axum::response::Response;

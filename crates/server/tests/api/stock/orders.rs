@@ -12,6 +12,7 @@ on_both_databases! {
     an_order_is_confirmed_shipped_in_parts_reduced_moved_canceled_and_returned
     a_late_payment_is_confirmed_if_its_products_can_still_be_sold
     an_order_and_the_history_follow_a_renamed_product
+    a_report_that_a_count_has_seen_or_that_is_refused_changes_no_quantity
 }
 
 /// A reservation, and the `ETag` that its client has seen last.
@@ -78,6 +79,8 @@ async fn an_order_is_confirmed_shipped_in_parts_reduced_moved_canceled_and_retur
     // The units on hand and the confirmed ones afterwards: at the default location, and in Berlin.
     for (action, body, state, units) in [
         ("confirm", lamps(4), "confirmed", [[5, 4], [3, 0]]),
+        ("fulfill", lamps(1), "confirmed", [[4, 3], [3, 0]]),
+        ("unfulfill", json!({}), "confirmed", [[5, 4], [3, 0]]),
         ("fulfill", lamps(1), "confirmed", [[4, 3], [3, 0]]),
         ("", lamps(3), "confirmed", [[4, 2], [3, 0]]),
         (
@@ -224,5 +227,55 @@ async fn an_order_and_the_history_follow_a_renamed_product(shop: Shop) {
         ["LAMP", "received", 5],
     ]);
     assert_eq!(json!(history), expected);
+    shop.assert_sound().await;
+}
+
+async fn a_report_that_a_count_has_seen_or_that_is_refused_changes_no_quantity(shop: Shop) {
+    shop.create_location("berlin", true).await;
+    shop.receive("LAMP", 5).await;
+    let order = shop.create_order("LAMP", 1).await;
+    for location in ["default", "berlin"] {
+        shop.count(json!({"sku": "LAMP", "location": location, "on_hand": 3}))
+            .await;
+    }
+    let past = "2020-01-01T00:00:00.000000Z";
+    for (path, body) in [
+        ("/v1/stock/LAMP/adjustments".to_owned(), json!({"delta": 1})),
+        (
+            "/v1/stock/LAMP/transfers".to_owned(),
+            json!({"from": "default", "to": "berlin", "quantity": 9}),
+        ),
+        (format!("{order}/fulfill"), json!({})),
+        (
+            format!("{order}/returns"),
+            merged(lamps(1), &json!({"location": "berlin"})),
+        ),
+    ] {
+        let report = |at| {
+            shop.post(
+                &path,
+                Some("report"),
+                merged(body.clone(), &json!({"occurred_at": at})),
+            )
+        };
+        let problem = report("2999-01-01T00:00:00Z")
+            .refused(422, "validation")
+            .await;
+        assert_eq!(problem["errors"][0]["pointer"], "/occurred_at");
+        report(past).ok().await;
+        assert_eq!(shop.quantities("LAMP").await.0, 6, "{path}");
+        let ledger = shop.get("/v1/stock/LAMP/movements").ok().await;
+        assert_eq!(ledger["items"][0]["occurred_at"], past);
+    }
+    let path = format!("{order}/unfulfill");
+    for (key, body) in [("named", lamps(1)), ("all", json!({}))] {
+        shop.post(&path, Some(key), body)
+            .refused(422, "more-than-shipped")
+            .await;
+    }
+    shop.post(&path, None, json!({}))
+        .refused(400, "bad-request")
+        .await;
+    assert_eq!(shop.quantities("LAMP").await, (6, 0, 6));
     shop.assert_sound().await;
 }

@@ -3,8 +3,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_stock::backend::DueSearch;
 use stanchion_stock::command::Batch;
-use stanchion_stock::decide::{CountHistory, Known, Plan};
-use stanchion_stock::{Count, Movement, Outcome, Reservation, State, StockRow};
+use stanchion_stock::decide::{Known, Plan, View};
+use stanchion_stock::history::{Histories, History, LastCount, PastMovement, Shelf};
+use stanchion_stock::{Movement, Outcome, Reservation, State, StockRow};
 use stanchion_store::StoreError;
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -18,8 +19,7 @@ pub(super) struct Tables {
     pub(super) reservations: BTreeMap<Uuid, Reservation>,
     pub(super) requests: BTreeMap<String, KeyedRequest>,
     pub(super) movements: Vec<(Timestamp, Movement)>,
-    /// The time of the last count, by SKU, epoch and location.
-    counted: BTreeMap<(String, i64, String), Timestamp>,
+    counted: BTreeMap<Shelf, LastCount>,
 }
 
 #[derive(Debug)]
@@ -53,19 +53,21 @@ impl Tables {
         found.cloned().collect()
     }
 
-    pub(super) fn histories(&self, batch: &Batch, now: Timestamp) -> Vec<CountHistory> {
-        let history = |count: &Count| {
-            let since = self.movements.iter().filter(|(at, movement)| {
-                count.counted_at.is_some_and(|counted_at| *at > counted_at)
-                    && movement.kind.is_physical()
-                    && movement.sku == count.sku
-                    && movement.location == count.location()
-            });
-            let moved = since.map(|(_, movement)| movement.on_hand_delta).sum();
-            let shelf = (count.sku.clone(), 0, count.location().to_owned());
-            CountHistory::new(count, self.counted.get(&shelf).copied(), moved)
-        };
-        batch.counts_with_history(now).map(history).collect()
+    pub(super) fn histories(&self, batch: &Batch, view: &View) -> Histories {
+        let mut histories = Histories::new();
+        for (shelf, purpose) in batch.histories(view) {
+            let movements = self
+                .movements
+                .iter()
+                .filter(|(_, movement)| {
+                    movement.sku == shelf.sku && movement.location == shelf.location
+                })
+                .map(|(at, movement)| PastMovement::new(movement, *at, purpose))
+                .collect();
+            let last = self.counted.get(&shelf).copied().unwrap_or_default();
+            histories.insert((shelf, purpose), History { last, movements });
+        }
+        histories
     }
 
     pub(super) fn due(&self, now: Timestamp, search: &DueSearch) -> Vec<Reservation> {
@@ -146,9 +148,8 @@ impl Tables {
         let movements = plan.movements.into_iter();
         self.movements
             .extend(movements.map(|movement| (plan.now, movement)));
-        for (shelf, at) in plan.counted {
-            let latest = self.counted.entry(shelf).or_default();
-            *latest = at.max(*latest);
+        for (shelf, last) in plan.counted {
+            self.counted.entry(shelf).or_default().merge(last);
         }
         self.keep(plan.outcomes, plan.keep_until, wrong);
         rows

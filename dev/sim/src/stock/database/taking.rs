@@ -53,6 +53,8 @@ pub(super) fn plan(
         on_hand_delta: 0,
         reserved_delta: quantity,
         confirmed_delta: 0,
+        unapplied_delta: 0,
+        occurred_at: None,
         limit_delta: 0,
         reservation: Some(made.id),
         reason: None,

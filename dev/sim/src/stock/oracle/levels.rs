@@ -13,6 +13,8 @@ use crate::stock::workload::{DAMAGED, LOCATIONS};
 
 /// Time by which a count may be ahead of the database's clock.
 const CLOCK_SKEW: Duration = Duration::from_secs(5);
+/// The resolution of that clock.
+const TICK: Duration = Duration::from_micros(1);
 
 pub(super) fn require_known<'a>(codes: impl IntoIterator<Item = &'a str>) -> Decided<()> {
     let unknown = codes
@@ -53,7 +55,11 @@ impl Model {
                 -self.take_from_shelf(&adjust.sku, location, -adjust.delta),
             )
         };
-        let row = self.report(&adjust.sku, location, kind, delta, adjust.reason.as_deref());
+        let row = self.apply(Movement {
+            on_hand_delta: delta,
+            unapplied_delta: adjust.delta - delta,
+            ..fact(&adjust.sku, location, kind, adjust.reason.as_deref())
+        });
         Ok(Outcome::Changed(row.clone()))
     }
 
@@ -87,6 +93,15 @@ impl Model {
         }
         self.record_count(sku, location, count.counted_at.unwrap_or(self.now));
         let delta = counted.max(0) - on_hand;
+        if counted < 0 {
+            let row = self.apply(Movement {
+                on_hand_delta: delta,
+                unapplied_delta: counted,
+                occurred_at: count.counted_at.map(|at| at.saturating_add(TICK)),
+                ..fact(sku, location, MovementKind::Counted, reason)
+            });
+            return Ok(Outcome::Changed(row.clone()));
+        }
         if delta != 0 || current.version == 0 {
             self.report(sku, location, MovementKind::Counted, delta, reason);
         }
@@ -104,11 +119,11 @@ impl Model {
         *latest = at.max(*latest);
     }
 
-    /// Returns how many of the units that leave were on hand. If there were fewer, this ranks as a count of 0.
+    /// Returns how many of the units that leave were on hand. If there were fewer, this supersedes all earlier counts.
     pub(super) fn take_from_shelf(&mut self, sku: &str, location: &str, units: i64) -> i64 {
         let on_hand = self.row(sku).on_hand_at(location);
         if units > on_hand {
-            self.record_count(sku, location, self.now);
+            self.record_count(sku, location, self.now.saturating_sub(TICK));
         }
         units.min(on_hand)
     }
@@ -288,6 +303,8 @@ fn fact(sku: &str, location: &str, kind: MovementKind, reason: Option<&str>) -> 
         on_hand_delta: 0,
         reserved_delta: 0,
         confirmed_delta: 0,
+        unapplied_delta: 0,
+        occurred_at: None,
         limit_delta: 0,
         reservation: None,
         reason: reason.map(str::to_owned),

@@ -119,6 +119,7 @@ impl Model {
                 lines,
                 location,
                 only_held,
+                ..
             } => {
                 require_sellable(location.as_slice())?;
                 self.confirm(&mut after, *only_held)?;
@@ -143,7 +144,9 @@ impl Model {
                     ],
                 );
             }
-            Step::Return { lines, location } => {
+            Step::Return {
+                lines, location, ..
+            } => {
                 require_known(location.as_deref())?;
                 require_within(lines, &before.lines, |line| line.fulfilled - line.returned)
                     .map_err(|lines| Refusal::MoreThanShipped { lines })?;
@@ -155,6 +158,9 @@ impl Model {
                 &[Released]
             }
             Step::StartCounting { .. } => unreachable!("a switch needs a shared transaction"),
+            Step::Unfulfill { .. } | Step::ExpireNow => {
+                unreachable!("only the month takes these steps")
+            }
             Step::Expire => unreachable!("a cart expires before every step"),
         };
         Ok(self.store(before, after, physical, kinds))

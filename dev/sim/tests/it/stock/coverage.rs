@@ -240,7 +240,10 @@ fn race(action: &Action, outcome: &Outcome) -> Option<&'static str> {
                 Step::Fulfill { .. } => "shipment after an amendment",
                 Step::Release => "release after an amendment",
                 Step::Expire => "expiry after an amendment",
-                Step::Return { .. } | Step::StartCounting { .. } => return None,
+                Step::Return { .. }
+                | Step::StartCounting { .. }
+                | Step::Unfulfill { .. }
+                | Step::ExpireNow => return None,
             }
         }
         _ => return None,

@@ -6,10 +6,11 @@ use stanchion_store::{StoreError, StoredTime};
 
 use super::column;
 use crate::backend::stored::{self, Stored};
-use crate::backend::{DueSearch, ReservationScan, RowLock, corrupt, movement_kind};
+use crate::backend::{DueSearch, ReservationScan, RowLock, corrupt, extend_history, movement_kind};
 use crate::command::Batch;
-use crate::decide::{CountHistory, Known, View};
+use crate::decide::{Known, View};
 use crate::former_skus;
+use crate::history::{Histories, History};
 use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
 
 /// Selects the columns that [`stock_row`] reads.
@@ -80,7 +81,7 @@ pub(super) const NEWEST_CONFIRMED: &str = select_reservations!(
     "WHERE state = 'confirmed' AND (confirmed_at, id) < ($3, $1) ORDER BY confirmed_at DESC, id DESC LIMIT $2"
 );
 pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at, location, confirmed_delta,
-        author_id, author_name
+        author_id, author_name, occurred_at, unapplied_delta
     FROM stanchion_stock.stock_movements WHERE sku = $1 AND version < $2 ORDER BY version DESC LIMIT $3";
 pub(super) const HISTORIES: &str = include_str!("histories.sql");
 pub(super) const BUNDLES_OF: &str = "SELECT sku FROM stanchion_stock.stock
@@ -246,27 +247,30 @@ pub(super) async fn histories(
     connection: &mut dyn Executor,
     batch: &Batch,
     view: &View,
-) -> Result<Vec<CountHistory>, StoreError> {
-    let counts: Vec<_> = batch.counts_with_history(view.now).collect();
-    if counts.is_empty() {
-        return Ok(Vec::new());
+) -> Result<Histories, StoreError> {
+    let wanted = batch.histories(view);
+    if wanted.is_empty() {
+        return Ok(Histories::new());
     }
-    let times = column(&counts, |count| {
-        count.counted_at.map(Timestamp::to_datetime)
-    });
-    let query = query_as(HISTORIES)
-        .bind(column(&counts, |count| count.sku.clone()))
-        .bind(column(&counts, |count| count.epoch_in(&view.rows)))
-        .bind(column(&counts, |count| count.location().to_owned()))
-        .bind(times);
-    let found: Vec<(Option<_>, i64)> = query.fetch_all(connection).await?;
-    let histories = counts
-        .into_iter()
-        .zip(found)
-        .map(|(count, (last_count, moved))| {
-            CountHistory::new(count, last_count.map(StoredTime::get), moved)
-        });
-    Ok(histories.collect())
+    let query = query(HISTORIES)
+        .bind(column(&wanted, |(shelf, _)| &shelf.sku))
+        .bind(column(&wanted, |(shelf, _)| shelf.epoch))
+        .bind(column(&wanted, |(shelf, _)| &shelf.location))
+        .bind(column(&wanted, |(_, purpose)| {
+            purpose.since().map(Timestamp::to_datetime)
+        }))
+        .bind(column(&wanted, |(_, purpose)| {
+            purpose.recorded_since().map(Timestamp::to_datetime)
+        }))
+        .bind(column(&wanted, |(_, purpose)| purpose.is_count()))
+        .bind(column(&wanted, |(_, purpose)| purpose.order()));
+    let mut histories = vec![History::default(); wanted.len()];
+    for row in query.fetch_all(connection).await? {
+        let position: i64 = row.try_get("position")?;
+        let index = usize::try_from(position - 1).map_err(corrupt)?;
+        extend_history(&mut histories[index], &Row::Postgres(&row))?;
+    }
+    Ok(wanted.into_iter().zip(histories).collect())
 }
 
 pub(super) async fn movements(
@@ -290,6 +294,8 @@ pub(super) async fn movements(
             author_id: row.try_get(9)?,
             author_name: row.try_get(10)?,
             at: StoredTime::get(row.try_get(6)?),
+            occurred_at: row.try_get::<Option<_>, _>(11)?.map(StoredTime::get),
+            unapplied_delta: row.try_get(12)?,
         })
     };
     rows.iter().map(entry).collect()

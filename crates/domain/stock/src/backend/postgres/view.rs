@@ -1,8 +1,8 @@
 //! Reads everything that a decision needs, usually in one flight.
 //!
 //! Some values matter only for certain rows, such as the default threshold for a SKU without a row. Waiting for the rows would keep them
-//! locked for another round trip, so we ask for everything that the batch is likely to need. Only counts, replays and orders of renamed
-//! products take further flights.
+//! locked for another round trip, so we ask for everything that the batch is likely to need. Only histories, replays and orders of
+//! renamed products take further flights.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

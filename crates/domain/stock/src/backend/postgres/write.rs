@@ -174,6 +174,12 @@ fn insert_movements(plan: &Plan) -> PgQuery {
         .bind(column(rows, |row| &row.reason))
         .bind(column(rows, |row| Some(&row.author.as_ref()?.id)))
         .bind(column(rows, |row| Some(&row.author.as_ref()?.name)))
+        .bind(column(rows, |row| {
+            row.occurred_at.map(Timestamp::to_datetime)
+        }))
+        .bind(column(rows, |row| {
+            (row.unapplied_delta != 0).then_some(row.unapplied_delta)
+        }))
 }
 
 fn insert_outcomes(plan: &Plan) -> Result<PgQuery, StoreError> {
@@ -193,10 +199,15 @@ fn insert_outcomes(plan: &Plan) -> Result<PgQuery, StoreError> {
 fn record_counts(plan: &Plan) -> PgQuery {
     let counts = &plan.counted;
     query(RECORD_COUNTS)
-        .bind(column(counts.keys(), |(sku, _, _)| sku))
-        .bind(column(counts.keys(), |(_, epoch, _)| epoch))
-        .bind(column(counts.keys(), |(_, _, location)| location))
-        .bind(column(counts.values(), |at| at.to_datetime()))
+        .bind(column(counts.keys(), |shelf| &shelf.sku))
+        .bind(column(counts.keys(), |shelf| shelf.epoch))
+        .bind(column(counts.keys(), |shelf| &shelf.location))
+        .bind(column(counts.values(), |last| {
+            last.counted_at.map(Timestamp::to_datetime)
+        }))
+        .bind(column(counts.values(), |last| {
+            last.stopped_at.map(Timestamp::to_datetime)
+        }))
 }
 
 fn record_rename(former: &FormerSku) -> [PgQuery; 2] {

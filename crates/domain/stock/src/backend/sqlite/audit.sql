@@ -139,7 +139,7 @@ WHERE on_hand < 0 OR confirmed NOT BETWEEN 0 AND reserved OR (reserved > on_hand
 UNION ALL
 SELECT 'oversold', sku, format('the movement %d, %s, has promised units that were not there', version, kind)
 FROM running
-WHERE kind NOT IN ('renamed', 'imported') AND (
+WHERE kind NOT IN ('renamed', 'imported', 'fulfilled') AND (
     (location <> '' AND ((reserved > 0 AND unreserved < 0) OR (confirmed > 0 AND unconfirmed < 0)))
     OR (kind <> 'reallocated' AND ((reserved > 0 AND total_unreserved < 0) OR (confirmed > 0 AND total_unconfirmed < 0))))
 UNION ALL

@@ -7,11 +7,11 @@ use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::query;
 
 use crate::backend::stored::{self, Stored};
-use crate::backend::{DueSearch, ReservationScan, corrupt, movement_kind};
+use crate::backend::{DueSearch, ReservationScan, corrupt, extend_history, movement_kind};
 use crate::command::Batch;
-use crate::decide::{CountHistory, Known, View};
+use crate::decide::{Known, View};
+use crate::history::{Histories, History, Purpose, Shelf};
 use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
-use crate::request::Count;
 use crate::{former_skus, locations, threshold};
 
 /// Selects the columns that [`stock_row`] reads.
@@ -58,7 +58,7 @@ pub(super) const REQUEST: &str = "SELECT fingerprint, outcome
     FROM stanchion_stock_requests
     WHERE caller = ?1 AND route = ?2 AND key = ?3 AND expires_at_us > ?4";
 pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location, confirmed_delta,
-        author_id, author_name
+        author_id, author_name, occurred_at_us, unapplied_delta
     FROM stanchion_stock_stock_movements WHERE sku = ?1 AND version < ?2 ORDER BY version DESC LIMIT ?3";
 pub(super) const HISTORY: &str = include_str!("history.sql");
 pub(super) const BUNDLES_OF: &str = "SELECT sku FROM stanchion_stock_stock INDEXED BY stanchion_stock_bundles
@@ -86,10 +86,6 @@ pub(super) fn view(
     let rows = rows(connection, &skus)?;
     let reservations = batch.reservations(&rows).into_iter();
     let reservations = reservations.map(|id| reservation(connection, id));
-    let histories = batch
-        .counts_with_history(now)
-        .map(|count| history(connection, count, &rows));
-    let histories = histories.collect::<Result<_, _>>()?;
     let mut all_locations = Vec::new();
     if batch.needs_locations(&rows) {
         let mut statement = connection.prepare_cached(query::for_sqlite(locations::LIST))?;
@@ -105,12 +101,12 @@ pub(super) fn view(
             .next()
             .transpose()?;
     }
-    Ok(View {
+    let mut view = View {
         defaults: defaults.unwrap_or_default(),
         now,
         rows,
         locations: all_locations,
-        histories,
+        histories: Histories::new(),
         uncounted,
         reservations: reservations
             .filter_map(Result::transpose)
@@ -118,7 +114,12 @@ pub(super) fn view(
         known: known
             .filter_map(Result::transpose)
             .collect::<Result<_, _>>()?,
-    })
+    };
+    for (shelf, purpose) in batch.histories(&view) {
+        let history = history(connection, &shelf, purpose)?;
+        view.histories.insert((shelf, purpose), history);
+    }
+    Ok(view)
 }
 
 pub(super) fn rows(connection: &Connection, skus: &[String]) -> Result<Vec<StockRow>, StoreError> {
@@ -255,24 +256,24 @@ fn follow_renames(
 
 fn history(
     connection: &Connection,
-    count: &Count,
-    rows: &[StockRow],
-) -> Result<CountHistory, StoreError> {
-    let counted_at = count.counted_at.map(Timestamp::as_micros);
-    let values = (
-        &count.sku,
-        count.epoch_in(rows),
-        count.location(),
-        counted_at,
-    );
+    shelf: &Shelf,
+    purpose: Purpose,
+) -> Result<History, StoreError> {
     let mut statement = connection.prepare_cached(HISTORY)?;
-    let (last_count, moved): (Option<i64>, i64) =
-        statement.query_row(values, |row| row.try_into())?;
-    Ok(CountHistory::new(
-        count,
-        last_count.map(Timestamp::from_micros),
-        moved,
-    ))
+    let mut rows = statement.query((
+        &shelf.sku,
+        shelf.epoch,
+        &shelf.location,
+        purpose.since().map(Timestamp::as_micros),
+        purpose.recorded_since().map(Timestamp::as_micros),
+        purpose.is_count(),
+        purpose.order().map(Uuid::into_bytes),
+    ))?;
+    let mut history = History::default();
+    while let Some(row) = rows.next()? {
+        extend_history(&mut history, &query::Row::Sqlite(row))?;
+    }
+    Ok(history)
 }
 
 pub(super) fn movements(
@@ -295,6 +296,8 @@ pub(super) fn movements(
             author_id: row.get(9)?,
             author_name: row.get(10)?,
             at: Timestamp::from_micros(row.get(6)?),
+            occurred_at: row.get::<_, Option<_>>(11)?.map(Timestamp::from_micros),
+            unapplied_delta: row.get(12)?,
         })
     })?;
     entries.collect()

@@ -35,10 +35,9 @@ pub(super) const CHANGE: &str = "UPDATE stanchion_stock_reservations
     WHERE id = ?1 AND version = ?2";
 const MOVE: &str = "INSERT INTO stanchion_stock_stock_movements
         (sku, version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location, confirmed_delta, limit_delta,
-        author_id, author_name)
-    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, nullif(?11, 0), ?12, ?13)";
-const RECORD_COUNT: &str = "INSERT INTO stanchion_stock_last_counts (sku, epoch, location, counted_at_us) VALUES (?1, ?2, ?3, ?4)
-    ON CONFLICT (sku, epoch, location) DO UPDATE SET counted_at_us = max(counted_at_us, excluded.counted_at_us)";
+        author_id, author_name, occurred_at_us, unapplied_delta)
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, nullif(?11, 0), ?12, ?13, ?14, nullif(?15, 0))";
+const RECORD_COUNT: &str = include_str!("record_count.sql");
 const KEEP: &str = include_str!("keep.sql");
 
 /// Writes a plan. The caller rolls back after an error.
@@ -65,8 +64,14 @@ pub(super) fn write(connection: &Connection, plan: &Plan) -> Result<(), StoreErr
     for known in &plan.outcomes {
         keep(connection, known, plan.keep_until, plan.now)?;
     }
-    for ((sku, epoch, location), at) in &plan.counted {
-        let values = (sku, epoch, location, at.as_micros());
+    for (shelf, last) in &plan.counted {
+        let values = (
+            &shelf.sku,
+            shelf.epoch,
+            &shelf.location,
+            last.counted_at.map(Timestamp::as_micros),
+            last.stopped_at.map(Timestamp::as_micros),
+        );
         connection.prepare_cached(RECORD_COUNT)?.execute(values)?;
     }
     for name in &plan.renamed {
@@ -173,6 +178,8 @@ fn record(connection: &Connection, movement: &Movement, now: Timestamp) -> Resul
         movement.limit_delta,
         movement.author.as_ref().map(|author| &author.id),
         movement.author.as_ref().map(|author| &author.name),
+        movement.occurred_at.map(Timestamp::as_micros),
+        movement.unapplied_delta,
     ))?;
     Ok(())
 }

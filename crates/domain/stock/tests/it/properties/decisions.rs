@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_stock::command::{self, Action, Batch, Command};
 use stanchion_stock::decide::{Known, Plan, View, decide};
+use stanchion_stock::history::{Histories, History, LastCount, PastMovement, Shelf};
 use stanchion_stock::{
     Adjust, BACKORDER, Configure, Count, Defaults, HeldLine, Line, Lines, Location, Movement,
     MovementKind, Outcome, Reservation, State, StockRow, TOPIC, Transfer, Units,
@@ -24,6 +25,9 @@ struct World {
     reservations: HashMap<Uuid, Reservation>,
     outcomes: HashMap<String, Known>,
     movements: Vec<Movement>,
+    /// The time at which each movement was recorded.
+    times: Vec<Timestamp>,
+    counted: BTreeMap<Shelf, LastCount>,
 }
 
 #[derive(Clone, Debug)]
@@ -54,9 +58,10 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 fn update() -> impl Strategy<Value = command::Step> {
-    use command::Step::{Amend, Confirm, Expire, Fulfill, Release, Return};
+    use command::Step::{Amend, Confirm, Expire, ExpireNow, Fulfill, Release, Return, Unfulfill};
     let rarely = |lines| proptest::option::weighted(0.3, lines);
     let place = || proptest::option::weighted(0.4, location());
+    let time = || proptest::option::weighted(0.4, (0..100_i64).prop_map(Timestamp::from_micros));
     let one = || {
         (proptest::sample::select(&SKUS[..]), 1..3_i64)
             .prop_map(|(sku, quantity)| Lines::one(sku, quantity).unwrap())
@@ -65,8 +70,11 @@ fn update() -> impl Strategy<Value = command::Step> {
         3 => (proptest::option::of(lines()), proptest::option::of(locations()))
             .prop_map(|(lines, locations)| Amend { lines, locations, ttl: None, longest: Duration::MAX, use_safety_stock: false }),
         4 => rarely(one()).prop_map(|lines| Confirm { lines, only_held: false }),
-        4 => (proptest::option::of(one()), place()).prop_map(|(lines, location)| Fulfill { lines, location, only_held: false }),
-        2 => (one(), place()).prop_map(|(lines, location)| Return { lines, location }),
+        4 => (proptest::option::of(one()), place(), time())
+            .prop_map(|(lines, location, occurred_at)| Fulfill { lines, location, occurred_at, only_held: false }),
+        2 => (one(), place(), time()).prop_map(|(lines, location, occurred_at)| Return { lines, location, occurred_at }),
+        2 => proptest::option::of(one()).prop_map(|lines| Unfulfill { lines }),
+        1 => Just(ExpireNow),
         1 => Just(Release),
         1 => Just(Expire),
     ]
@@ -262,7 +270,7 @@ impl World {
             .needs_locations(&rows)
             .then(|| LOCATIONS.map(location));
         let known = batch.keys().filter_map(|key| self.outcomes.get(&key.key));
-        View {
+        let mut view = View {
             defaults: Defaults::default(),
             now: Timestamp::from_micros(self.now),
             rows,
@@ -276,9 +284,22 @@ impl World {
                 .cloned()
                 .collect(),
             locations: locations.into_iter().flatten().collect(),
-            histories: Vec::new(),
+            histories: Histories::new(),
             known: known.cloned().collect(),
+        };
+        for (shelf, purpose) in batch.histories(&view) {
+            let movements = self
+                .movements
+                .iter()
+                .zip(&self.times)
+                .filter(|(one, _)| one.sku == shelf.sku && one.location == shelf.location)
+                .map(|(one, at)| PastMovement::new(one, *at, purpose))
+                .collect();
+            let last = self.counted.get(&shelf).copied().unwrap_or_default();
+            view.histories
+                .insert((shelf, purpose), History { last, movements });
         }
+        view
     }
 
     fn write(&mut self, plan: Plan) {
@@ -299,6 +320,10 @@ impl World {
             assert!(self.outcomes.insert(known.key.key.clone(), known).is_none());
         }
         self.movements.extend(plan.movements);
+        self.times.resize(self.movements.len(), plan.now);
+        for (shelf, last) in plan.counted {
+            self.counted.entry(shelf).or_default().merge(last);
+        }
     }
 
     /// Checks the balances.
@@ -367,6 +392,32 @@ impl World {
 
 proptest! {
     #[test]
+    fn true_reports_in_any_order_end_with_the_units_on_the_shelf(events in proptest::collection::vec((-6..6_i64, any::<u8>()), 1..14)) {
+        let mut shelf = 0;
+        let mut reports = Vec::new();
+        for (hour, (change, position)) in (1..).zip(events) {
+            let at = Some(Timestamp::from_micros(hour * 10));
+            let delta = change.max(-shelf);
+            shelf += delta;
+            let action = if delta == 0 {
+                let count = Count { sku: "A".to_owned(), on_hand: shelf, counted_at: at, ..Count::default() };
+                Action::Count { count, reason: None, id: Uuid::nil() }
+            } else {
+                Action::Adjust(Adjust { occurred_at: at, ..Adjust::new("A", delta) })
+            };
+            reports.push((position, Command::new(action, None)));
+        }
+        reports.sort_by_key(|(position, _)| *position);
+        let mut world = World { now: 1_000, ..World::default() };
+        for (_, report) in reports {
+            world.decide(&[report], false);
+            world.now += 1;
+        }
+        world.audit();
+        prop_assert_eq!(world.rows["A"].on_hand, shelf);
+    }
+
+    #[test]
     fn balances_match_the_movements_after_any_commands(steps in proptest::collection::vec(step(), 1..80)) {
         let mut world = World::stocked();
         let mut asked = Vec::new();
@@ -395,7 +446,10 @@ proptest! {
             };
             let outcome = world.decide(&[command], true).remove(0);
             for (old, new) in before.rows.values().zip(world.rows.values()) {
-                if matches!(step, Step::Reserve(..) | Step::Update(..)) {
+                if matches!(step, Step::Update(_, command::Step::Unfulfill { .. })) {
+                    // This is a fact too, but it must put nothing on sale.
+                    prop_assert!(new.on_hand - new.confirmed <= old.on_hand - old.confirmed, "{old:?} {new:?}");
+                } else if matches!(step, Step::Reserve(..) | Step::Update(..)) {
                     assert_covered(old, new);
                 }
                 // A new cart leaves the units that are owed to backorders.

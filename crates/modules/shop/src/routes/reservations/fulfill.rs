@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
+use stanchion_kernel::Timestamp;
 use stanchion_stock::{Fulfill, Line, Reservation};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
@@ -32,6 +33,11 @@ pub(crate) struct FulfillInput {
     #[serde(default)]
     #[schema(example = "berlin")]
     location: Option<String>,
+    /// Time at which the parcel left; by default now. It must not be in the future. A location that was counted at or after this
+    /// time keeps its `on_hand`, because the count has already seen the change.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    occurred_at: Option<Timestamp>,
 }
 
 /// Fulfill a reservation
@@ -66,13 +72,18 @@ pub(crate) async fn fulfill_reservation(
         let why = "a shipment needs an `Idempotency-Key`, so that a retry does not ship twice";
         Problem::new(ProblemKind::BAD_REQUEST).detail(why)
     })?;
-    let FulfillInput { lines, location } = input.value.unwrap_or_default();
+    let FulfillInput {
+        lines,
+        location,
+        occurred_at,
+    } = input.value.unwrap_or_default();
     let lines = lines.map(super::checked).transpose()?;
     let if_version = required_version(&shop.host, &target, &headers)?;
     let fulfill = async |sales: Sales, key| {
         let fulfill = Fulfill {
             lines,
             location,
+            occurred_at,
             if_version,
             key,
             ..Fulfill::default()

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
+use stanchion_kernel::Timestamp;
 use stanchion_stock::{Line, Reservation, Return};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
@@ -32,6 +33,11 @@ pub(crate) struct ReturnInput {
     /// `false` if the units go to no location, for example because they are thrown away.
     #[serde(default)]
     restock: Option<bool>,
+    /// Time at which the units came back; by default now. It must not be in the future. A location that was counted at or after this
+    /// time keeps its `on_hand`, because the count has already seen the change.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    occurred_at: Option<Timestamp>,
 }
 
 /// Record a return
@@ -64,6 +70,7 @@ pub(crate) async fn return_reservation(
         lines,
         location,
         restock,
+        occurred_at,
     } = input.value;
     if location.is_some() != restock.unwrap_or(true) {
         let why = "must name where the units go, unless `restock` is false";
@@ -75,6 +82,7 @@ pub(crate) async fn return_reservation(
         let returned = Return {
             lines,
             location,
+            occurred_at,
             if_version,
             key,
         };

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
+use stanchion_kernel::Timestamp;
 use stanchion_stock::Adjust;
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
@@ -38,6 +39,11 @@ pub(crate) struct AdjustmentInput {
     #[serde(default)]
     #[schema(min_length = 1, max_length = 200, example = "delivery 4711")]
     reason: Option<String>,
+    /// Time at which the units arrived or left; by default now. It must not be in the future. A location that was counted at or after this
+    /// time keeps its `on_hand`, because the count has already seen the change.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    occurred_at: Option<Timestamp>,
 }
 
 /// Adjust a SKU's stock level
@@ -73,6 +79,7 @@ pub(crate) async fn adjust_stock(
             delta: input.value.delta,
             location: input.value.location,
             reason: input.value.reason,
+            occurred_at: input.value.occurred_at,
             if_version: required_version(&shop.host, &sku, &headers)?,
             key,
             sku,

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
+use stanchion_kernel::Timestamp;
 use stanchion_stock::Transfer;
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
@@ -36,6 +37,11 @@ pub(crate) struct TransferInput {
     #[serde(default)]
     #[schema(min_length = 1, max_length = 200, example = "shipment 17")]
     reason: Option<String>,
+    /// Time at which the units moved; by default now. It must not be in the future. A location that was counted at or after this
+    /// time keeps its `on_hand`, because the count has already seen the change.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    occurred_at: Option<Timestamp>,
 }
 
 /// Transfer units to another location
@@ -70,6 +76,7 @@ pub(crate) async fn transfer_stock(
         to,
         quantity,
         reason,
+        occurred_at,
     } = input.value;
     let sales = shop.sales.by(caller.author());
     let change = async |key| {
@@ -79,6 +86,7 @@ pub(crate) async fn transfer_stock(
             from,
             to,
             quantity,
+            occurred_at,
             reason,
             if_version,
             key,
