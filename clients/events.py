@@ -51,7 +51,8 @@ def add_union(schemas: Json, name: str, description: str, members: Json) -> None
 
 def add_events(schemas: Json) -> None:
     change, types = schemas["Change"], schemas["EventType"]["enum"]
-    details = {"product": pick(change, PRODUCT_FIELDS), "stock": pick(change, STOCK_FIELDS), "incident": INCIDENT_FIELDS}
+    stock = pick(change, STOCK_FIELDS)
+    details = {"product": pick(change, PRODUCT_FIELDS), "stock": stock, "quantity": stock, "incident": INCIDENT_FIELDS}
     resources = dict.fromkeys(name.partition(".")[0] for name in types)
     members = {"NoticeWebhookEvent": record({"type": choice(NOTICES), **ENVELOPE, "data": {"type": "object"}}, {})}
     for resource in resources:
@@ -70,7 +71,7 @@ def add_events(schemas: Json) -> None:
 def split_changes(schemas: Json) -> None:
     change = schemas["Change"]
     shared = [name for name in change["properties"] if name not in [*change["required"], *PRODUCT_FIELDS, *STOCK_FIELDS]]
-    details = {"product": PRODUCT_FIELDS, "stock": STOCK_FIELDS, "shortage": STOCK_FIELDS}
+    details = {"product": PRODUCT_FIELDS, "stock": STOCK_FIELDS, "shortage": STOCK_FIELDS, "quantity": STOCK_FIELDS}
     members = {}
     for topic in schemas["Topic"]["enum"]:
         required = pick(change, change["required"]) | {"topic": choice([topic])}

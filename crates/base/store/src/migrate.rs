@@ -23,16 +23,30 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Schema of this crate: feed, idempotency keys, references to objects.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "store",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/postgres/0001_init.sql"),
-    }],
+    sqlite: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/sqlite/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "pending",
+            sql: include_str!("../migrations/sqlite/0002_pending.sql"),
+        },
+    ],
+    postgres: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/postgres/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "pending",
+            sql: include_str!("../migrations/postgres/0002_pending.sql"),
+        },
+    ],
 };
 
 /// Schema of one crate. Each step only adds or only removes, because old servers run beside new ones.

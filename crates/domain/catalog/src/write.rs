@@ -99,6 +99,8 @@ pub struct Write {
     pub currency: Option<String>,
     /// The entry of the change feed. Its slug is empty while that of `fields` is.
     pub state: ProductState,
+    /// The SKUs whose offerable quantity may change, even if their stock stays the same.
+    pub(crate) changed_offers: Vec<String>,
     /// Whether it brings a deleted product back.
     pub(crate) is_restored: bool,
     /// The ready images that come back with it.
@@ -271,6 +273,7 @@ pub fn prepare(
         .cloned()
         .collect();
     removed.sort_by_key(|variant| variant.fields.components.is_empty());
+    let changed_offers = changed_offers(current, &input);
     let variants = in_safe_order(id, changed_variants(ids, current, input.variants)?)?;
     // Nothing else remembers that a SKU has ended, so a stale copy could bring it back.
     if !removed.is_empty() || variants.iter().any(|new| new.former_sku().is_some()) {
@@ -305,10 +308,32 @@ pub fn prepare(
         removed,
         currency: input.currency,
         state,
+        changed_offers,
         is_restored: false,
         restored_images: Vec::new(),
         record: None,
     }))
+}
+
+/// Returns [`Write::changed_offers`]. It omits SKUs that are moved or removed, because the stock notes those.
+fn changed_offers(current: Option<&Product>, input: &ProductInput) -> Vec<String> {
+    let stored = by_id(current);
+    let keeps_status = current.is_some_and(|product| {
+        product.fields.status == input.fields.status && product.unreadable.is_empty()
+    });
+    let keeps_offer = |new: &VariantInput| {
+        new.id.and_then(|id| stored.get(&id)).is_some_and(|before| {
+            keeps_status
+                && before.fields.enabled == new.fields.enabled
+                && before.fields.track_stock == new.fields.track_stock
+        })
+    };
+    input
+        .variants
+        .iter()
+        .filter(|new| !keeps_offer(new))
+        .map(|new| new.fields.sku.clone())
+        .collect()
 }
 
 /// Returns [`Write::changes_fields`] and [`Write::is_edited`].

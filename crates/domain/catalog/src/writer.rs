@@ -162,6 +162,15 @@ fn feed_entries(batch: &[Accepted<'_>]) -> Vec<Change> {
     changes
 }
 
+/// Returns the SKUs of a batch whose offerable quantity may change.
+fn changed_offers<'a>(batch: &[Accepted<'a>]) -> Vec<&'a str> {
+    batch
+        .iter()
+        .flat_map(|new| &new.write.changed_offers)
+        .map(String::as_str)
+        .collect()
+}
+
 /// Selects the writes that follow the `stored` revisions of their products, and checks the currency of new products against the shop's.
 fn accept<'a>(
     writes: &'a [Write],

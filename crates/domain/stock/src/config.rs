@@ -31,6 +31,9 @@ pub struct StockConfig {
     pub default_ttl: Duration,
     /// The SKUs that are sold without counting; `None` if all are counted.
     pub uncounted: Option<UncountedSkus>,
+    /// Whether each write also notes its SKUs as [`Pending`](stanchion_store::feed::Pending), from which the server makes
+    /// `quantity.changed`. It is off by default, because the notes pile up unless a task removes them.
+    pub notes_changed_skus: bool,
 }
 
 /// A query for the SKUs that are always available, on the tables of the application in the same database.
@@ -60,6 +63,7 @@ impl Default for StockConfig {
             longest_ttl: Duration::from_hours(7 * 24),
             default_ttl: Duration::from_mins(15),
             uncounted: None,
+            notes_changed_skus: false,
         }
     }
 }

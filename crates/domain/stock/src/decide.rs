@@ -42,6 +42,8 @@ pub const TOPIC: &str = "stock";
 pub const RESERVATION_TOPIC: &str = "reservation";
 /// The topic on the change feed for a SKU that has become [short](StockRow::shortages), or shorter than it was.
 pub const SHORTAGE_TOPIC: &str = "shortage";
+/// The topic on the change feed under which the server announces the [changed SKUs](crate::StockConfig::notes_changed_skus).
+pub const QUANTITY_TOPIC: &str = "quantity";
 
 /// The stored values that a batch needs.
 #[derive(Clone, Debug, Default)]
@@ -105,6 +107,10 @@ pub struct Plan {
 }
 
 impl Plan {
+    pub(crate) fn changed_skus(&self) -> Vec<&str> {
+        self.rows.iter().map(|(_, row)| row.sku.as_str()).collect()
+    }
+
     /// Whether there is nothing to write.
     #[must_use]
     pub fn is_empty(&self) -> bool {

@@ -30,7 +30,7 @@ pub use audit::{Breach, Finding};
 pub use backend::postgres::flight;
 pub use builder::StockBuilder;
 pub use config::{StockConfig, UncountedSkus};
-pub use decide::{RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};
+pub use decide::{QUANTITY_TOPIC, RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
 pub use locations::{LocationEdit, Locations, MAX_LOCATION_NAME};
 pub use model::{

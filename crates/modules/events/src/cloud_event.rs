@@ -16,6 +16,7 @@ use utoipa::{PartialSchema, ToSchema};
 use crate::status::clip;
 use crate::{EventFormat, slack};
 
+pub(crate) const QUANTITY_CHANGED: &str = "quantity.changed";
 const JOB_DEAD: &str = "job.dead";
 const GAP: &str = "feed.gap";
 const TEST: &str = "webhook.test";
@@ -28,7 +29,7 @@ enum When {
 }
 
 /// Event types with their topics in the change feed.
-const TYPES: [(&str, &str, When); 20] = [
+const TYPES: [(&str, &str, When); 21] = [
     ("product.created", PRODUCT_TOPIC, When::Kind(Kind::Created)),
     ("product.updated", PRODUCT_TOPIC, When::Kind(Kind::Updated)),
     ("product.deleted", PRODUCT_TOPIC, When::Kind(Kind::Deleted)),
@@ -60,6 +61,11 @@ const TYPES: [(&str, &str, When); 20] = [
     ),
     ("stock.out", stanchion_stock::TOPIC, When::State("out")),
     ("stock.short", stanchion_stock::SHORTAGE_TOPIC, When::Always),
+    (
+        QUANTITY_CHANGED,
+        stanchion_stock::QUANTITY_TOPIC,
+        When::Always,
+    ),
     ("image.ready", IMAGE_TOPIC, When::State("ready")),
     ("image.failed", IMAGE_TOPIC, When::State("failed")),
     ("image.deleted", IMAGE_TOPIC, When::Kind(Kind::Deleted)),
@@ -89,7 +95,7 @@ fn scope(r#type: &str) -> Option<Scope> {
         "feed" => return None,
         "product" | "image" => Scope::CatalogRead,
         "category" => Scope::CatalogWrite,
-        "stock" | "reservation" => Scope::StockRead,
+        "stock" | "quantity" | "reservation" => Scope::StockRead,
         "job" => Scope::JobsRead,
         _ => Scope::Ops,
     })
@@ -130,9 +136,9 @@ impl Types {
     pub(crate) fn new(patterns: &[String]) -> Result<Self, String> {
         let all = Self::all().0.into_iter();
         let matches = |pattern: &str, name: &str| match pattern.strip_suffix('*') {
-            Some(prefix) => {
-                (prefix.is_empty() || prefix.ends_with('.')) && name.starts_with(prefix)
-            }
+            // An event for almost every sale would flood a receiver that has not asked for it.
+            Some("") => name != QUANTITY_CHANGED,
+            Some(prefix) => prefix.ends_with('.') && name.starts_with(prefix),
             None => pattern == name,
         };
         let is_known = |pattern: &String| all.clone().any(|name| matches(pattern, name));

@@ -3,6 +3,7 @@
 pub(crate) mod cache;
 mod popularity;
 mod prices;
+mod quantities;
 mod stock;
 mod unreadable;
 
@@ -64,6 +65,12 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
         products.run_actions().await;
     });
     stock::start_cleanup(background, stock);
+    background.clean_up(
+        "quantity-changes",
+        quantities::INTERVAL,
+        host.store.clone(),
+        quantities::announce,
+    );
     background.run("stock-unshipped", stock.clone(), stock::measure_unshipped);
     background.run("stock-threshold", products.clone(), stock::apply_threshold);
     if let Some(days) = settings.stock.retention_days {

@@ -9,6 +9,7 @@ pub(crate) const SCHEMA: Schema = Schema {
     excluded: &[
         // Positions in the change feed are valid for one database only.
         "stanchion_store_feed",
+        "stanchion_store_feed_pending",
         "stanchion_store_feed_pruned",
         "stanchion_store_timelines",
         // A restored database needs a backup of its own.

@@ -23,7 +23,7 @@ const SCOPES: &str = "catalog:read,catalog:write,stock:read,stock:write,jobs:adm
 const SHOP: &str = "sqlite:shop.db";
 
 /// Tables without rows in each backup.
-const NOT_IN_BACKUPS: [&str; 13] = [
+const NOT_IN_BACKUPS: [&str; 14] = [
     "stanchion_events_attempts",
     "stanchion_guard_servers",
     "stanchion_incident_incidents",
@@ -34,6 +34,7 @@ const NOT_IN_BACKUPS: [&str; 13] = [
     "stanchion_server_last_backup",
     "stanchion_store_collection_pauses",
     "stanchion_store_feed",
+    "stanchion_store_feed_pending",
     "stanchion_store_heartbeats",
     "stanchion_web_password_links",
     "stanchion_web_sessions",

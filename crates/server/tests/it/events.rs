@@ -7,6 +7,7 @@ mod imports;
 mod inbox;
 mod managed;
 mod proxies;
+mod quantities;
 mod replaced_images;
 mod settings;
 pub(crate) mod shop;

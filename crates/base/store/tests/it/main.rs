@@ -7,6 +7,7 @@ mod follower;
 mod idempotency;
 mod migrations;
 mod objects;
+mod pending;
 mod postgres;
 mod postgres_barrier;
 mod postgres_flights;

@@ -6,13 +6,13 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::feed::append_postgres;
+use stanchion_store::feed::{append_postgres, note_postgres};
 use stanchion_store::postgres::{Flight, PgQuery, query};
 use stanchion_store::query::Row;
 use stanchion_store::{Statement, Store, StoreError, Transaction as _, Tx};
 
 use super::claims::{Claims, Lookup, derived_slug};
-use super::{Accepted, accept, feed_entries, first_currency, lost_race, results};
+use super::{Accepted, accept, changed_offers, feed_entries, first_currency, lost_race, results};
 use crate::history::record;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
@@ -226,6 +226,9 @@ fn statements(batch: &[Accepted<'_>], now: Timestamp) -> Flight {
     let entries: Vec<_> = batch.iter().filter_map(Accepted::to_entry).collect();
     if !entries.is_empty() {
         flight.add(record::insert_on_postgres(&entries));
+    }
+    for note in note_postgres(&changed_offers(batch)) {
+        flight.add(note);
     }
     flight.add(append_postgres(&feed_entries(batch)));
     flight

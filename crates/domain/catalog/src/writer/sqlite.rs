@@ -6,11 +6,11 @@ use std::sync::Arc;
 use rusqlite::types::{ToSqlOutput, Value, ValueRef};
 use rusqlite::{Connection, params_from_iter};
 use stanchion_kernel::Timestamp;
-use stanchion_store::feed::append_sqlite;
+use stanchion_store::feed::{append_sqlite, note_sqlite};
 use stanchion_store::{Sqlite, Statement, Store, StoreError, Transaction as _, Tx};
 
 use super::claims::{Claims, Lookup};
-use super::{Accepted, accept, feed_entries, first_currency, results};
+use super::{Accepted, accept, changed_offers, feed_entries, first_currency, results};
 use crate::history::record;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
@@ -142,6 +142,7 @@ fn write_all(
     }
     let entries: Vec<_> = batch.iter().filter_map(Accepted::to_entry).collect();
     record::insert_on_sqlite(connection, now, &entries)?;
+    note_sqlite(connection, now, &changed_offers(&batch))?;
     let changes = feed_entries(&batch);
     append_sqlite(connection, now, &changes)?;
     Ok(results(writes.len(), batch))

@@ -54,6 +54,7 @@ pub(crate) struct PostgresLedger {
     sales: Postgres,
     views: ViewReader,
     shortcut: Shortcut,
+    notes_changed_skus: bool,
     /// Reads of single reservations, with which each of their steps begins.
     reservations: SharedReads<Uuid, Option<Reservation>, StoreError>,
 }
@@ -70,7 +71,8 @@ impl PostgresLedger {
             postgres,
             sales,
             views: ViewReader::new(uncounted),
-            shortcut: Shortcut::new(uncounted),
+            shortcut: Shortcut::new(uncounted, config.notes_changed_skus),
+            notes_changed_skus: config.notes_changed_skus,
         }
     }
 
@@ -80,7 +82,7 @@ impl PostgresLedger {
         let (outcomes, plan) = decide(view, batch);
         self.shortcut.learn(&plan);
         let writes = if !plan.is_empty() {
-            write::flight(&plan)?
+            write::flight(&plan, self.notes_changed_skus)?
         } else if is_replay {
             Barrier::at_commit().into()
         } else {
@@ -103,7 +105,7 @@ impl PostgresLedger {
     }
 
     async fn apply_alone(&self, plan: &Plan) -> Result<(), StoreError> {
-        let writes = write::flight(plan)?;
+        let writes = write::flight(plan, self.notes_changed_skus)?;
         let mut tx = self.sales.begin_with_reads().await?;
         // Even a single row is locked first. If the writes are delayed on their way, a caller that looks for their effect can then wait
         // for this lock.

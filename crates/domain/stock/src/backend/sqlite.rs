@@ -35,6 +35,7 @@ pub(crate) struct SqliteLedger {
     lock_timeout: Duration,
     /// The application's query for uncounted SKUs.
     uncounted: Option<&'static str>,
+    notes_changed_skus: bool,
 }
 
 impl SqliteLedger {
@@ -47,6 +48,7 @@ impl SqliteLedger {
             clock,
             lock_timeout: config.deadline,
             uncounted: config.uncounted.map(|query| query.sqlite),
+            notes_changed_skus: config.notes_changed_skus,
         }
     }
 
@@ -90,10 +92,11 @@ fn decide_on(
     now: Timestamp,
     batch: &Batch,
     uncounted: Option<&str>,
+    notes_changed_skus: bool,
 ) -> Result<(Vec<Outcome>, bool), StoreError> {
     let view = read::view(connection, now, batch, uncounted)?;
     let (outcomes, plan) = decide(view, batch);
-    write::write(connection, &plan)?;
+    write::write(connection, &plan, notes_changed_skus)?;
     Ok((outcomes, !plan.changes.is_empty()))
 }
 
@@ -108,8 +111,9 @@ impl StockStore for SqliteLedger {
     }
 
     async fn apply(&self, plan: Plan) -> Result<(), StoreError> {
+        let notes_changed_skus = self.notes_changed_skus;
         self.write("stock_apply", move |connection, _| {
-            write::write(connection, &plan)?;
+            write::write(connection, &plan, notes_changed_skus)?;
             Ok(((), !plan.changes.is_empty()))
         })
         .await
@@ -121,8 +125,10 @@ impl StockStore for SqliteLedger {
         batch: Batch,
     ) -> Result<Vec<Outcome>, StoreError> {
         let uncounted = self.uncounted;
-        let decide =
-            move |connection: &Connection, now| decide_on(connection, now, &batch, uncounted);
+        let notes_changed_skus = self.notes_changed_skus;
+        let decide = move |connection: &Connection, now| {
+            decide_on(connection, now, &batch, uncounted, notes_changed_skus)
+        };
         let Some(tx) = tx else {
             return self.write("stock_decide", decide).await;
         };

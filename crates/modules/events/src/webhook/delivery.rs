@@ -358,7 +358,11 @@ async fn read_page(
 
 /// Returns the SKU of a change of stock.
 fn sku_of(change: &Change) -> Option<&str> {
-    let topics = [stanchion_stock::TOPIC, stanchion_stock::SHORTAGE_TOPIC];
+    let topics = [
+        stanchion_stock::TOPIC,
+        stanchion_stock::SHORTAGE_TOPIC,
+        stanchion_stock::QUANTITY_TOPIC,
+    ];
     topics
         .contains(&&*change.topic)
         .then_some(change.key.as_str())

@@ -21,6 +21,8 @@ use stanchion_brokers::Event;
 use stanchion_jobs::{Backoff, Jitter};
 use stanchion_kernel::Timestamp;
 
+use crate::cloud_event::QUANTITY_CHANGED;
+
 const BACKOFF: Backoff = Backoff {
     base: Duration::from_millis(250),
     cap: Duration::from_mins(5),
@@ -169,7 +171,24 @@ impl<C> Window<C> {
         self.subjects.contains_key(&event.key) || self.lanes.get(&event.r#type).is_some_and(is_down)
     }
 
+    /// Returns the waiting event that `item` makes unnecessary. After an hour's outage, a bestseller has 3,600 `quantity.changed` events,
+    /// which all say the same. We keep the newer one, because the receiver may already know the older one's id and ignore it.
+    fn superseded_by(&mut self, item: &Item) -> Option<&mut Item> {
+        let can_merge = |item: &Item| item.event.r#type == QUANTITY_CHANGED && !item.is_probe;
+        // The first event of a subject may be in flight.
+        let subject = self
+            .subjects
+            .get(&item.event.key)
+            .filter(|numbers| numbers.len() > 1)?;
+        let last = &mut self.events.get_mut(subject.back()?)?.item;
+        (can_merge(item) && can_merge(last) && last.seq < item.seq).then_some(last)
+    }
+
     pub(super) fn push(&mut self, item: Item, cursor: &Arc<C>) {
+        if let Some(waiting) = self.superseded_by(&item) {
+            *waiting = item;
+            return;
+        }
         let number = self.next_number;
         self.next_number += 1;
         let subject = self.subjects.entry(item.event.key.clone()).or_default();

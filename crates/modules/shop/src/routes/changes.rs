@@ -44,10 +44,12 @@ pub(crate) enum Topic {
     Category,
     /// Stock that has become short, or shorter than it was; the key is the SKU.
     Shortage,
+    /// Quantity that can be offered; the key is the SKU. Changes are merged to about one a second, and are listed only on request.
+    Quantity,
 }
 
 impl Topic {
-    const ALL: [(&'static str, Self); 7] = [
+    const ALL: [(&'static str, Self); 8] = [
         (stanchion_catalog::TOPIC, Self::Product),
         (stanchion_stock::TOPIC, Self::Stock),
         (IMAGE_TOPIC, Self::Image),
@@ -55,13 +57,14 @@ impl Topic {
         (stanchion_stock::RESERVATION_TOPIC, Self::Reservation),
         (CATEGORY_TOPIC, Self::Category),
         (stanchion_stock::SHORTAGE_TOPIC, Self::Shortage),
+        (stanchion_stock::QUANTITY_TOPIC, Self::Quantity),
     ];
 
     /// Checks what a topic needs in addition to the scope of the route. The keys of stock and categories name drafts and hidden
     /// categories, whereas ids reveal nothing.
     fn authorize(self, caller: &Caller) -> Result<(), Problem> {
         let scope = match self {
-            Self::Stock | Self::Shortage => Scope::StockRead,
+            Self::Stock | Self::Shortage | Self::Quantity => Scope::StockRead,
             Self::Category => Scope::CatalogWrite,
             Self::Job => return caller.require_all_queues(),
             Self::Product | Self::Image | Self::Reservation => return Ok(()),
@@ -111,7 +114,7 @@ pub(crate) struct ChangeView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     former_slug: Option<String>,
-    /// For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+    /// For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     product_id: Option<Uuid>,
@@ -119,7 +122,8 @@ pub(crate) struct ChangeView {
 
 impl ChangeView {
     fn sku(&self) -> Option<&str> {
-        matches!(self.topic, Topic::Stock | Topic::Shortage).then_some(self.key.as_str())
+        matches!(self.topic, Topic::Stock | Topic::Shortage | Topic::Quantity)
+            .then_some(self.key.as_str())
     }
 }
 
@@ -137,8 +141,8 @@ pub(crate) struct ChangePage {
 pub(crate) struct ChangesQuery {
     /// `next_cursor` of the previous response, or `now` for a cursor at the newest change
     after: String,
-    /// One or more topics; by default, all that the caller may read. `stock` and `shortage` also require the scope `stock:read`,
-    /// `category` requires `catalog:write`, and `job` requires credentials for all queues.
+    /// One or more topics; by default, all that the caller may read, except `quantity`. `stock`, `shortage` and `quantity` also require
+    /// the scope `stock:read`, `category` requires `catalog:write`, and `job` requires credentials for all queues.
     #[serde(default)]
     topic: Vec<Topic>,
     /// Maximum time to wait for a change; default 20. The response can be empty even before this time is over.
@@ -269,14 +273,15 @@ impl Request {
         })
     }
 
-    /// Refuses a topic that the caller may not read, or selects all that it may.
+    /// Refuses a topic that the caller may not read, or selects all that it may. `quantity` would flood clients that do not expect it.
     fn restrict(&mut self, caller: &Caller) -> Result<(), Problem> {
         for topic in &self.topics {
             topic.authorize(caller)?;
         }
         if self.topics.is_empty() {
             self.topics.extend(Topic::ALL.map(|(_, topic)| topic));
-            self.topics.retain(|topic| topic.authorize(caller).is_ok());
+            self.topics
+                .retain(|topic| *topic != Topic::Quantity && topic.authorize(caller).is_ok());
         }
         Ok(())
     }
@@ -327,7 +332,9 @@ fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
         Topic::Product => Some(item.key.parse().ok()),
         Topic::Image => Some(None),
         Topic::Stock => item.product_id.map(Some),
-        Topic::Shortage | Topic::Job | Topic::Reservation | Topic::Category => None,
+        Topic::Shortage | Topic::Quantity | Topic::Job | Topic::Reservation | Topic::Category => {
+            None
+        }
     };
     items.iter().filter_map(id).collect()
 }

@@ -20,6 +20,7 @@ impl StockSection {
     pub fn config(&self) -> StockConfig {
         StockConfig {
             deadline: Duration::from_millis(self.deadline_ms),
+            notes_changed_skus: true,
             ..StockConfig::default()
         }
     }

@@ -52,6 +52,7 @@ const SCHEMA: Schema = Schema {
     migrations: &[MIGRATIONS],
     excluded: &[
         "stanchion_store_feed",
+        "stanchion_store_feed_pending",
         "stanchion_store_feed_pruned",
         "stanchion_store_timelines",
         "stanchion_store_collection_pauses",

@@ -15,6 +15,8 @@ use crate::decide::Plan;
 use crate::model::{HeldLine, Outcome, Reservation, StockRow};
 
 pub(super) const TAKE: &str = include_str!("take.sql");
+pub(super) const NOTE: &str =
+    "INSERT INTO stanchion_store.feed_pending (keys) SELECT json_build_array(sku)::text FROM taken";
 const NO_SKUS: &str = "SELECT '' AS sku WHERE false";
 /// Largest number of remembered SKUs. All are forgotten when it is reached.
 const MAX_UNSUITABLE: usize = 10_000;
@@ -27,9 +29,12 @@ pub(super) struct Shortcut {
 }
 
 impl Shortcut {
-    pub(super) fn new(uncounted: Option<&str>) -> Self {
+    pub(super) fn new(uncounted: Option<&str>, notes_changed_skus: bool) -> Self {
+        let note = if notes_changed_skus { NOTE } else { NO_SKUS };
         Self {
-            sql: TAKE.replace("{uncounted}", uncounted.unwrap_or(NO_SKUS)),
+            sql: TAKE
+                .replace("{note}", note)
+                .replace("{uncounted}", uncounted.unwrap_or(NO_SKUS)),
             unsuitable: Mutex::default(),
         }
     }

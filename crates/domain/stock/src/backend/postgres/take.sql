@@ -15,6 +15,8 @@ WITH taken AS (
 ), moved AS (
     INSERT INTO stanchion_stock.stock_movements (sku, version, kind, on_hand_delta, reserved_delta, reservation_id, at)
     SELECT sku, version, 'reserved', 0, $2, $4, updated_at FROM taken
+), noted AS (
+    {note}
 ), kept AS (
     INSERT INTO stanchion_stock.requests (caller, route, key, fingerprint, outcome, expires_at)
     SELECT $8, $9, $10::text, $11, $12, created_at + $13 * interval '1 microsecond' FROM made

@@ -6,7 +6,7 @@ use super::read::{
     NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, PRESENT_SKUS, REFERENCED, REQUESTS, RESERVATIONS,
     ROW, ROWS as STOCK_ROWS, ROWS_AFTER,
 };
-use super::take::TAKE;
+use super::take::{NOTE, TAKE};
 use super::view::UNCOUNTED;
 use super::write::{UPDATE_RESERVATIONS, UPDATE_ROWS, UPDATE_TOTALS};
 use super::{AUDIT, PRUNE};
@@ -44,7 +44,11 @@ const ALL: [&str; 9] = [
 /// The statements, each with the index that it has to use.
 fn statements() -> Vec<(&'static str, &'static str)> {
     let uncounted = "SELECT reference AS sku FROM stanchion_stock.reservations";
-    let switched = |sql: &str| -> &'static str { sql.replace("{uncounted}", uncounted).leak() };
+    let switched = |sql: &str| -> &'static str {
+        sql.replace("{uncounted}", uncounted)
+            .replace("{note}", NOTE)
+            .leak()
+    };
     vec![
         (switched(UNCOUNTED), "reservations_by_reference"),
         (switched(TAKE), "reservations_by_reference"),

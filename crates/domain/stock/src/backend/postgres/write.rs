@@ -5,7 +5,7 @@
 
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
-use stanchion_store::feed::append_postgres;
+use stanchion_store::feed::{append_postgres, note_postgres};
 use stanchion_store::postgres::{Flight, PgQuery, query};
 
 use super::column;
@@ -32,7 +32,7 @@ type ChangedRow = (i64, StockRow);
 
 /// Returns the statements of a plan, in the order of their locks. The stock rows precede the movements, so that a concurrent writer causes
 /// a conflict and not a duplicate movement.
-pub(super) fn flight(plan: &Plan) -> Result<Flight, StoreError> {
+pub(super) fn flight(plan: &Plan, notes_changed_skus: bool) -> Result<Flight, StoreError> {
     let mut statements = Vec::new();
     for (code, is_sellable) in &plan.restocked {
         let lock = query(LOCK_LOCATION).bind(code).bind(is_sellable);
@@ -63,6 +63,9 @@ pub(super) fn flight(plan: &Plan) -> Result<Flight, StoreError> {
         statements.push(record_counts(plan));
     }
     statements.extend(plan.renamed.iter().flat_map(record_rename));
+    if notes_changed_skus {
+        statements.extend(note_postgres(&plan.changed_skus()));
+    }
 
     // A name also covers the unnamed statements before it, whose time would otherwise be charged to the feed.
     let last = statements.pop().map(|last| last.named("stock_write"));

@@ -1,7 +1,7 @@
 use rusqlite::{Connection, params};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
-use stanchion_store::feed::append_sqlite;
+use stanchion_store::feed::{append_sqlite, note_sqlite};
 use stanchion_store::query::for_sqlite;
 
 use crate::backend::stored::{self, Stored};
@@ -41,7 +41,11 @@ const RECORD_COUNT: &str = include_str!("record_count.sql");
 const KEEP: &str = include_str!("keep.sql");
 
 /// Writes a plan. The caller rolls back after an error.
-pub(super) fn write(connection: &Connection, plan: &Plan) -> Result<(), StoreError> {
+pub(super) fn write(
+    connection: &Connection,
+    plan: &Plan,
+    notes_changed_skus: bool,
+) -> Result<(), StoreError> {
     for location in &plan.restocked {
         if !connection.prepare_cached(LOCATION)?.exists(location)? {
             return Err(conflict());
@@ -79,6 +83,9 @@ pub(super) fn write(connection: &Connection, plan: &Plan) -> Result<(), StoreErr
         connection.execute(for_sqlite(former_skus::ADD), added)?;
         let redirected = (&name.present_sku, name.present_epoch, &name.sku, name.epoch);
         connection.execute(for_sqlite(former_skus::REDIRECT), redirected)?;
+    }
+    if notes_changed_skus {
+        note_sqlite(connection, plan.now, &plan.changed_skus())?;
     }
     append_sqlite(connection, plan.now, &plan.changes)
 }

@@ -267,3 +267,38 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn only_the_newest_waiting_quantity_of_a_sku_is_sent() {
+    let mut window = Window::new();
+    let quantity = QUANTITY_CHANGED;
+    let types = [
+        quantity,
+        quantity,
+        quantity,
+        "stock.low",
+        "stock.low",
+        quantity,
+        quantity,
+    ];
+    for (seq, r#type) in (1..).zip(types) {
+        let item = Item {
+            event: Event {
+                id: format!("{seq}"),
+                r#type: r#type.to_owned(),
+                key: "LAMP".to_owned(),
+                body: String::new(),
+            },
+            seq,
+            committed_at: Timestamp::default(),
+            is_probe: false,
+        };
+        window.push(item, &Arc::new(()));
+    }
+    let mut sent = Vec::new();
+    while let Some((number, event)) = window.take(Duration::ZERO, 8).pop() {
+        sent.push(event.id);
+        window.settle(Duration::ZERO, number, Passed);
+    }
+    assert_eq!(sent, ["1", "3", "4", "5", "7"]);
+}
