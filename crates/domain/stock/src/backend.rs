@@ -41,8 +41,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Ok(self.view(batch).await?.known)
     }
 
-    /// Writes a plan. Fails with [`StoreError::Conflict`] if a row or a reservation does not have the expected version, or if
-    /// a [restocked](Plan::restocked) location is gone or has changed.
+    /// Writes a plan. Fails with [`StoreError::Conflict`] if a row or a reservation does not have the expected version, if
+    /// a [restocked](Plan::restocked) location is gone or has changed, or if an [uncounted](Plan::uncounted) SKU is counted by now.
     async fn apply(&self, plan: Plan) -> Result<(), StoreError>;
 
     /// Locks the rows and reservations of a batch, decides it with [`crate::decide::decide`] and writes the plan: in the caller's
@@ -62,6 +62,16 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         _batch: Batch,
     ) -> Result<Option<Vec<Outcome>>, StoreError> {
         Err(StoreError::Config("this call needs PostgreSQL".to_owned()))
+    }
+
+    /// Waits for the writes that rely on these SKUs being [uncounted](Plan::uncounted), and makes later ones wait for the caller's
+    /// transaction. The default is for databases with one writer at a time.
+    async fn lock_switches(
+        &self,
+        _tx: &mut dyn Transaction,
+        _skus: &[String],
+    ) -> Result<(), StoreError> {
+        Ok(())
     }
 
     /// Whether two transactions can write different rows at the same time. A busy queue then decides two batches at once.

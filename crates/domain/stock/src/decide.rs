@@ -52,8 +52,8 @@ pub struct View {
     pub now: Timestamp,
     /// The rows of the SKUs.
     pub rows: Vec<StockRow>,
-    /// The SKUs that are sold without counting, if [`Batch::needs_uncounted`]. They are read without a lock, because a concurrent change
-    /// of the switch can be ordered after the batch.
+    /// The SKUs that are sold without counting, if [`Batch::needs_uncounted`]. They are read without a lock, so the write checks
+    /// [those that an order depends on](Plan::uncounted) again.
     pub uncounted: BTreeSet<String>,
     /// The stored locations, if [`Batch::needs_locations`]. The default one need not be among them.
     pub locations: Vec<Location>,
@@ -88,6 +88,9 @@ pub struct Plan {
     /// The locations, other than the default one, at which a SKU gets units after it had none, and whether each is sellable. The write must
     /// keep them like that until its commit, and fail with a conflict if one is gone or has changed.
     pub restocked: BTreeMap<String, bool>,
+    /// The SKUs that orders were confirmed with, without getting units. The write must keep them uncounted until its commit, and fail with
+    /// a conflict if one is counted by now.
+    pub uncounted: BTreeSet<String>,
     /// The times of counts. A later time that is stored already stays.
     pub counted: BTreeMap<Shelf, LastCount>,
     /// Renames, in their order. The earlier SKUs of the same product get its new one too.

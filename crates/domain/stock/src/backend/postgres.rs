@@ -82,7 +82,11 @@ impl PostgresLedger {
         let (outcomes, plan) = decide(view, batch);
         self.shortcut.learn(&plan);
         let writes = if !plan.is_empty() {
-            write::flight(&plan, self.notes_changed_skus)?
+            write::flight(
+                &plan,
+                self.views.uncounted.as_deref(),
+                self.notes_changed_skus,
+            )?
         } else if is_replay {
             Barrier::at_commit().into()
         } else {
@@ -105,7 +109,11 @@ impl PostgresLedger {
     }
 
     async fn apply_alone(&self, plan: &Plan) -> Result<(), StoreError> {
-        let writes = write::flight(plan, self.notes_changed_skus)?;
+        let writes = write::flight(
+            plan,
+            self.views.uncounted.as_deref(),
+            self.notes_changed_skus,
+        )?;
         let mut tx = self.sales.begin_with_reads().await?;
         // Even a single row is locked first. If the writes are delayed on their way, a caller that looks for their effect can then wait
         // for this lock.
@@ -284,6 +292,19 @@ impl StockStore for PostgresLedger {
 
     async fn take(&self, batch: &Batch) -> Result<Option<Reservation>, StoreError> {
         self.shortcut.take(&self.sales, batch).await
+    }
+
+    async fn lock_switches(
+        &self,
+        tx: &mut dyn Transaction,
+        skus: &[String],
+    ) -> Result<(), StoreError> {
+        let mut locks = Flight::new();
+        // A payment locks its rows before the switches, so the opposite order would deadlock.
+        locks.add(read::lock_rows(skus, None));
+        locks.add(query(write::LOCK_SWITCHES).bind(skus).bind(true));
+        tx.postgres()?.send(locks).await?;
+        Ok(())
     }
 
     fn has_concurrent_writers(&self) -> bool {

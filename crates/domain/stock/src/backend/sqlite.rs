@@ -12,7 +12,7 @@ use rusqlite::Connection;
 use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_store::{Reserved, Sqlite, Store, StoreError, Transaction};
 
-use super::{DueSearch, ReservationScan, RowLock, StockStore, finding};
+use super::{DueSearch, ReservationScan, RowLock, StockStore, conflict, finding};
 use crate::audit::Finding;
 use crate::command::Batch;
 use crate::config::StockConfig;
@@ -112,7 +112,11 @@ impl StockStore for SqliteLedger {
 
     async fn apply(&self, plan: Plan) -> Result<(), StoreError> {
         let notes_changed_skus = self.notes_changed_skus;
+        let query = self.uncounted.filter(|_| !plan.uncounted.is_empty());
         self.write("stock_apply", move |connection, _| {
+            if read::uncounted(connection, query, &plan.uncounted)? != plan.uncounted {
+                return Err(conflict());
+            }
             write::write(connection, &plan, notes_changed_skus)?;
             Ok(((), !plan.changes.is_empty()))
         })

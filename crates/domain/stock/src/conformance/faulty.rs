@@ -156,6 +156,14 @@ impl StockStore for Faulty {
         }
     }
 
+    async fn lock_switches(
+        &self,
+        tx: &mut dyn Transaction,
+        skus: &[String],
+    ) -> Result<(), StoreError> {
+        self.inner.lock_switches(tx, skus).await
+    }
+
     fn has_concurrent_writers(&self) -> bool {
         self.inner.has_concurrent_writers()
     }

@@ -7,6 +7,10 @@
 //! which location has them. A cart gets its units when it is paid for, and only if they exist. Changing it any earlier would invalidate
 //! the version with which its customer is paying.
 //!
+//! A payment can overlap with the switch: it still reads that mugs are not counted, while the switch does not see its order yet. So its
+//! plan lists the mugs in [`Plan::uncounted`](super::Plan::uncounted). Either the switch waits for that write and finds the order, or the
+//! write fails and the payment is decided again.
+//!
 //! If counting is turned off, no delivery will ever be booked for the backorders. So they take the free units that are left, and the rest
 //! ship without stock, as the line of a new order would.
 
@@ -23,6 +27,7 @@ impl Decider {
         &mut self,
         cart: &mut Reservation,
     ) -> Result<Option<Outcome>, Refusal> {
+        self.rely_on_uncounted(cart);
         let is_switched = |part: &HeldLine| !part.counted && !self.uncounted.contains(&part.sku);
         if !cart.parts().any(is_switched) {
             return Ok(None);
@@ -46,6 +51,15 @@ impl Decider {
         )?;
         cart.lines = lines;
         Ok(None)
+    }
+
+    /// Makes the write depend on the switches of the parts that stay without units.
+    pub(super) fn rely_on_uncounted(&mut self, order: &Reservation) {
+        for part in order.parts() {
+            if !part.counted && self.uncounted.contains(&part.sku) {
+                self.plan.uncounted.insert(part.sku.clone());
+            }
+        }
     }
 
     /// Promises an order its unshipped units of these SKUs.

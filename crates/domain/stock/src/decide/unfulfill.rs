@@ -57,6 +57,7 @@ impl Decider {
             .filter(|sku| self.rows.contains_key(sku) && !self.uncounted.contains(sku))
             .collect();
         self.start_counting_order(order, &counted);
+        self.rely_on_uncounted(order);
         Ok(())
     }
 

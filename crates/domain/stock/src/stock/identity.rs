@@ -46,7 +46,8 @@ impl Stock {
     /// count does not put these units on sale. Call it in the transaction that changes the switch. Repeating it changes nothing.
     ///
     /// The units become backorders, beyond the limit if necessary. Carts need no call, because they follow the switch when they are
-    /// confirmed. This reads all unshipped orders, so it is not meant for the path of a sale.
+    /// confirmed. Payments for these SKUs wait until the transaction ends, so that none is missed. This reads all unshipped orders, so it is
+    /// not meant for the path of a sale.
     ///
     /// # Errors
     /// [`StockError::Store`]. After a conflict, run the transaction again.
@@ -56,6 +57,7 @@ impl Stock {
         tx: &mut dyn Transaction,
     ) -> Result<(), StockError> {
         let backend = &self.engine.backend;
+        backend.lock_switches(tx, skus).await?;
         let mut after = (Timestamp::from_micros(0), Uuid::nil());
         loop {
             let scan = ReservationScan::Confirmed {

@@ -19,3 +19,4 @@ mod properties;
 mod queues;
 mod replication;
 mod reserved;
+mod tracking;

@@ -25,7 +25,7 @@ pub(super) const UNCOUNTED: &str = "SELECT wanted.sku FROM unnest((SELECT $1::te
 #[derive(Debug)]
 pub(super) struct ViewReader {
     /// [`UNCOUNTED`] with the application's query.
-    uncounted: Option<String>,
+    pub(super) uncounted: Option<String>,
     /// Whether a batch has needed the locations. A shop with one warehouse never reads them.
     uses_locations: AtomicBool,
     pub(super) contention: Contention,

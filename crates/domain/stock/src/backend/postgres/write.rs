@@ -23,6 +23,7 @@ const INSERT_RESERVATIONS: &str = include_str!("write/insert_reservations.sql");
 const INSERT_MOVEMENTS: &str = include_str!("write/insert_movements.sql");
 const INSERT_OUTCOMES: &str = include_str!("write/insert_outcomes.sql");
 const RECORD_COUNTS: &str = include_str!("write/record_counts.sql");
+pub(super) const LOCK_SWITCHES: &str = include_str!("lock_switches.sql");
 /// Keeps a location from being deleted and from changing `sellable` until the commit.
 const LOCK_LOCATION: &str =
     "SELECT 1 FROM stanchion_stock.locations WHERE code = $1 AND sellable = $2 FOR KEY SHARE";
@@ -31,9 +32,23 @@ const LOCK_LOCATION: &str =
 type ChangedRow = (i64, StockRow);
 
 /// Returns the statements of a plan, in the order of their locks. The stock rows precede the movements, so that a concurrent writer causes
-/// a conflict and not a duplicate movement.
-pub(super) fn flight(plan: &Plan, notes_changed_skus: bool) -> Result<Flight, StoreError> {
+/// a conflict and not a duplicate movement. `uncounted` is the statement that finds the uncounted ones among some SKUs.
+pub(super) fn flight(
+    plan: &Plan,
+    uncounted: Option<&str>,
+    notes_changed_skus: bool,
+) -> Result<Flight, StoreError> {
     let mut statements = Vec::new();
+    if let Some(sql) = uncounted.filter(|_| !plan.uncounted.is_empty()) {
+        let skus = column(&plan.uncounted, String::clone);
+        statements.push(query(LOCK_SWITCHES).bind(&skus).bind(false));
+        // Only a later statement sees the commit that the lock has waited for.
+        statements.push(
+            query(sql.to_owned())
+                .bind(&skus)
+                .expect_rows(skus.len(), conflict),
+        );
+    }
     for (code, is_sellable) in &plan.restocked {
         let lock = query(LOCK_LOCATION).bind(code).bind(is_sellable);
         statements.push(lock.expect_rows(1, conflict));

@@ -67,6 +67,22 @@ const UNCOUNTED: &str = "SELECT 1 FROM ({uncounted}) WHERE sku = ?1";
 pub(super) const DUE: &str = include_str!("due.sql");
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 
+/// Finds the uncounted ones among some SKUs with the application's query.
+pub(super) fn uncounted<'a>(
+    connection: &Connection,
+    query: Option<&str>,
+    skus: impl IntoIterator<Item = &'a String>,
+) -> Result<BTreeSet<String>, StoreError> {
+    let mut uncounted = BTreeSet::new();
+    if let Some(query) = query {
+        let mut statement = connection.prepare_cached(&UNCOUNTED.replace("{uncounted}", query))?;
+        for sku in skus {
+            uncounted.extend(statement.exists([sku])?.then(|| sku.clone()));
+        }
+    }
+    Ok(uncounted)
+}
+
 /// Reads the values that a batch needs.
 pub(super) fn view(
     connection: &Connection,
@@ -75,13 +91,7 @@ pub(super) fn view(
     query: Option<&str>,
 ) -> Result<View, StoreError> {
     let skus = batch.skus();
-    let mut uncounted = BTreeSet::new();
-    if let Some(query) = query.filter(|_| batch.needs_uncounted()) {
-        let mut statement = connection.prepare_cached(&UNCOUNTED.replace("{uncounted}", query))?;
-        for sku in &skus {
-            uncounted.extend(statement.exists([sku])?.then(|| sku.clone()));
-        }
-    }
+    let uncounted = uncounted(connection, query.filter(|_| batch.needs_uncounted()), &skus)?;
     let known = batch.keys().map(|key| known(connection, now, key));
     let rows = rows(connection, &skus)?;
     let reservations = batch.reservations(&rows).into_iter();

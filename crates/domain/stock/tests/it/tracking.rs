@@ -1,0 +1,142 @@
+//! Payments that overlap with the start of counting. As in the conformance suite, `A` is uncounted while the SKU `~A` has units.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use stanchion_kernel::Uuid;
+use stanchion_stock::conformance::{Fault, Faulty, Gate, Subject, config, over};
+use stanchion_stock::{Adjust, Confirm, Fulfill, Stock, Strategy, Unfulfill};
+use stanchion_store::Tx;
+use stanchion_testkit::{Database, eventually};
+use tokio::task::JoinHandle;
+
+use crate::databases::{self, receive, reserve};
+
+const TEST_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// Returns a cart with two units of an uncounted SKU, which has a stock row only if it is `STOCKED`.
+async fn uncounted_cart(stock: &Stock, sku: &str) -> Uuid {
+    if sku == "STOCKED" {
+        receive(stock, sku, 5).await;
+    }
+    receive(stock, &format!("~{sku}"), 1).await;
+    stock.reserve(reserve(sku, 2), None).await.unwrap().id
+}
+
+/// Turns counting on and receives five units, but does not commit yet.
+async fn switch(subject: &Subject, sku: &str) -> Tx {
+    let stock = &subject.stock;
+    let mut tx = subject.store.begin().await.unwrap();
+    let switch = Adjust::new(format!("~{sku}"), -1);
+    stock.adjust(switch, Some(&mut tx)).await.unwrap();
+    stock
+        .start_counting(&[sku.to_owned()], &mut tx)
+        .await
+        .unwrap();
+    stock
+        .adjust(Adjust::new(sku, 5), Some(&mut tx))
+        .await
+        .unwrap();
+    tx
+}
+
+fn pay(stock: Stock, cart: Uuid) -> JoinHandle<()> {
+    tokio::spawn(async move {
+        stock.confirm(cart, Confirm::default(), None).await.unwrap();
+    })
+}
+
+async fn wait_until_blocked_or_done(database: &Database, task: &JoinHandle<()>) {
+    let waits = "SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    let has_stopped = || async { task.is_finished() || database.psql(waits).await.trim() == "t" };
+    eventually("the task waits or ends", TEST_TIMEOUT, has_stopped).await;
+}
+
+async fn assert_counted(stock: &Stock, sku: &str) {
+    let row = stock.row(sku).await.unwrap().unwrap();
+    assert_eq!(row.confirmed, 2, "{sku}, {}", stock.config().strategy);
+    assert_eq!(stock.audit(10).await.unwrap(), []);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_payment_during_the_start_of_counting_is_counted() {
+    for strategy in Strategy::ALL {
+        let (subject, database) = databases::postgres(strategy).await;
+        // After 100 ms, the batch queue waits for a locked row outside the database, where this test cannot see it.
+        let stocked = (strategy != Strategy::Batched).then_some("STOCKED");
+        for sku in stocked.into_iter().chain(["ROWLESS"]) {
+            let cart = uncounted_cart(&subject.stock, sku).await;
+            let tx = switch(&subject, sku).await;
+            let payment = pay(subject.other.clone(), cart);
+            wait_until_blocked_or_done(&database, &payment).await;
+            tx.commit().await.unwrap();
+            payment.await.unwrap();
+            assert_counted(&subject.stock, sku).await;
+        }
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_start_of_counting_waits_for_an_uncommitted_payment() {
+    let (subject, database) = databases::postgres(Strategy::Batched).await;
+    for sku in ["STOCKED", "ROWLESS"] {
+        let cart = uncounted_cart(&subject.stock, sku).await;
+        let mut payment = subject.store.begin().await.unwrap();
+        subject
+            .stock
+            .confirm(cart, Confirm::default(), Some(&mut payment))
+            .await
+            .unwrap();
+        let merchant = subject.clone();
+        let switched =
+            tokio::spawn(async move { switch(&merchant, sku).await.commit().await.unwrap() });
+        wait_until_blocked_or_done(&database, &switched).await;
+        payment.commit().await.unwrap();
+        switched.await.unwrap();
+        assert_counted(&subject.stock, sku).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_shipment_that_is_taken_back_during_the_start_of_counting_is_counted() {
+    let (subject, database) = databases::postgres(Strategy::Pessimistic).await;
+    let stock = subject.other.clone();
+    let order = uncounted_cart(&stock, "ROWLESS").await;
+    stock
+        .fulfill(order, Fulfill::default(), None)
+        .await
+        .unwrap();
+    let tx = switch(&subject, "ROWLESS").await;
+    let correction = tokio::spawn(async move {
+        stock
+            .unfulfill(order, Unfulfill::default(), None)
+            .await
+            .unwrap();
+    });
+    wait_until_blocked_or_done(&database, &correction).await;
+    tx.commit().await.unwrap();
+    correction.await.unwrap();
+    assert_counted(&subject.stock, "ROWLESS").await;
+}
+
+#[tokio::test]
+async fn an_optimistic_payment_notices_the_start_of_counting_on_sqlite() {
+    let (subject, _file) = databases::sqlite(Strategy::Optimistic).await;
+    for sku in ["STOCKED", "ROWLESS"] {
+        let cart = uncounted_cart(&subject.stock, sku).await;
+        let gate = Arc::new(Gate::default());
+        let delayed = Faulty::new(subject.other.backend(), Fault::Waits(Arc::clone(&gate)));
+        let payment = pay(over(delayed, config(Strategy::Optimistic)), cart);
+        eventually("it is decided", TEST_TIMEOUT, || async {
+            gate.arrived() == 1
+        })
+        .await;
+        switch(&subject, sku).await.commit().await.unwrap();
+        gate.open(2);
+        payment.await.unwrap();
+        assert_counted(&subject.stock, sku).await;
+    }
+}
