@@ -51,6 +51,8 @@ pub enum Breach {
     MissingProduct,
     /// Every product can be read. The owner of the catalog checks this too.
     UnreadableProduct,
+    /// An unshipped order holds units of each SKU that is counted. The owner of the catalog checks this too.
+    UncountedOrder,
 }
 
 impl Breach {
@@ -74,6 +76,7 @@ impl Breach {
             Self::OverdueReservation => "overdue_reservation",
             Self::MissingProduct => "missing_product",
             Self::UnreadableProduct => "unreadable_product",
+            Self::UncountedOrder => "uncounted_order",
         }
     }
 

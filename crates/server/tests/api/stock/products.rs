@@ -2,6 +2,7 @@
 
 use futures_util::future::join_all;
 use serde_json::json;
+use stanchion_stock::Breach;
 use stanchion_web::auth::Scope;
 
 use super::shop::{Shop, one_line};
@@ -11,6 +12,7 @@ on_both_databases! {
     an_untracked_product_is_always_available
     units_that_were_sold_untracked_are_not_sold_again
     an_import_that_turns_tracking_on_finds_all_orders
+    the_audit_finds_an_uncounted_order_and_its_advice_repairs_it
     two_encodings_of_a_sku_are_the_same_sku
 }
 
@@ -104,6 +106,36 @@ async fn an_import_that_turns_tracking_on_finds_all_orders(shop: Shop) {
     let line = json!({"sku": "LIGHT", "track_stock": true});
     shop.post_ndjson("/v1/catalog/import", &[line]).await;
     assert_eq!(shop.quantities("LIGHT").await, (0, 210, -210));
+    shop.assert_sound().await;
+}
+
+async fn the_audit_finds_an_uncounted_order_and_its_advice_repairs_it(shop: Shop) {
+    shop.edit_product("LAMP", json!({"track_stock": false}))
+        .ok()
+        .await;
+    shop.create_order("LAMP", 1).await;
+    let missed = shop.create_reservation("LAMP", 2).await;
+    shop.assert_sound().await;
+    // A cart from before a new SKU does not follow the switch.
+    shop.edit_product("LAMP", json!({"sku": "LIGHT", "track_stock": true}))
+        .ok()
+        .await;
+    let missed = shop.settle(&missed, "confirm").ok().await;
+
+    let findings = stanchion_shop::audit(&shop.world.catalog, &shop.world.stock, 10)
+        .await
+        .unwrap();
+    assert_eq!(findings.len(), 1, "{findings:?}");
+    assert_eq!(findings[0].breach, Breach::UncountedOrder);
+    assert_eq!(missed["id"], findings[0].subject);
+    assert!(findings[0].detail.contains("2 of LIGHT"), "{findings:?}");
+
+    for track_stock in [false, true] {
+        shop.edit_product("LIGHT", json!({"track_stock": track_stock}))
+            .ok()
+            .await;
+    }
+    assert_eq!(shop.quantities("LIGHT").await, (0, 3, -3));
     shop.assert_sound().await;
 }
 
