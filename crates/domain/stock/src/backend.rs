@@ -91,6 +91,11 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Ok(None)
     }
 
+    /// Returns whether a SKU is sold without counting. The default is an error.
+    async fn is_uncounted(&self, _sku: &str) -> Result<bool, StoreError> {
+        Err(cannot_list())
+    }
+
     /// Reads the row of a SKU.
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError>;
 

@@ -11,6 +11,7 @@ mod imports;
 mod keys;
 mod late_reports;
 mod ledger;
+mod lists;
 mod locations;
 mod orders;
 mod preorders;
@@ -140,6 +141,9 @@ macro_rules! conformance_cases {
             imports::a_later_import_replaces_the_unshipped_orders_of_another_shop,
             imports::two_files_with_the_same_orders_do_not_double_them,
             imports::an_available_quantity_gets_the_confirmed_units_but_not_the_held_ones,
+            lists::bundles_and_uncounted_skus_are_listed_in_every_state,
+            lists::a_list_continues_when_its_sku_starts_to_be_counted,
+            lists::a_location_lists_the_orders_that_it_has_to_ship,
             locations::a_cart_prefers_one_location_and_is_split_otherwise,
             locations::a_reservation_ends_at_its_recorded_locations,
             locations::a_changed_cart_keeps_its_allocations_and_its_list,

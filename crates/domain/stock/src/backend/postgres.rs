@@ -315,6 +315,17 @@ impl StockStore for PostgresLedger {
         self.views.contention.take_lock_wait()
     }
 
+    async fn is_uncounted(&self, sku: &str) -> Result<bool, StoreError> {
+        let Some(sql) = self.views.uncounted.clone() else {
+            return Ok(false);
+        };
+        let connection = self.postgres.acquire().await?;
+        let uncounted = query(sql)
+            .bind(vec![sku.to_owned()])
+            .named("stock_reservations");
+        Ok(!uncounted.fetch_all(connection).await?.is_empty())
+    }
+
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError> {
         let mut connection = self.postgres.acquire().await?;
         let row = read::row(&mut connection, sku);

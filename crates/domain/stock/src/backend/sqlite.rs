@@ -143,6 +143,14 @@ impl StockStore for SqliteLedger {
         Ok(outcomes)
     }
 
+    async fn is_uncounted(&self, sku: &str) -> Result<bool, StoreError> {
+        let sku = sku.to_owned();
+        let query = self.uncounted;
+        let read = move |connection: &Connection| read::uncounted(connection, query, [&sku]);
+        let uncounted = self.sqlite.read("stock_reservations", read).await?;
+        Ok(!uncounted.is_empty())
+    }
+
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError> {
         let sku = sku.to_owned();
         let read = move |connection: &Connection| read::row(connection, &sku);

@@ -2,7 +2,7 @@ use super::locations::allocated;
 use super::{Subject, amend, is_short, move_to, parcel, refusal};
 use crate::{Confirm, Fulfill, Locations, Refusal, Release, ReservationFilter, State, StockError};
 
-fn of_sku(sku: &str) -> ReservationFilter {
+pub(super) fn of_sku(sku: &str) -> ReservationFilter {
     ReservationFilter {
         sku: Some(sku.to_owned()),
         ..ReservationFilter::default()

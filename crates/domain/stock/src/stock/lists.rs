@@ -52,8 +52,11 @@ pub struct ReservationFilter {
     pub state: Option<State>,
     /// The reference.
     pub reference: Option<String>,
-    /// The SKU of a counted line or component. In a list of confirmed reservations, bundles and uncounted lines match too.
+    /// The SKU of a line or of a bundle's component.
     pub sku: Option<String>,
+    /// The code of a location that has units of the reservation, or of its `sku` if that is set. With the state [`State::Confirmed`], only
+    /// unshipped units count. Backorders and uncounted lines belong to the [locations](Reservation::locations) that the reservation lists.
+    pub location: Option<String>,
     /// Whether to list only reservations with unshipped units at a place that is [short](StockRow::shortages).
     pub only_short: bool,
     /// Whether to list only [imported](Reservation::imported) reservations.
@@ -65,7 +68,7 @@ pub struct ReservationFilter {
 pub struct ReservationCursor {
     /// Index of the [`Source`] in which the list continues.
     source: usize,
-    /// The position in that source: a time or a version, and an id. `None` is its start.
+    /// The position in that source: a time and an id, or in a ledger a version and the nil id. `None` is its start.
     after: Option<(i64, Uuid)>,
 }
 
@@ -152,11 +155,11 @@ impl Stock {
     ///
     /// * Confirmed reservations come oldest first, as a warehouse ships them.
     /// * Short ones come newest first, as a merchant cancels them: the orders, and then the carts.
-    /// * Held ones, unless filtered by SKU, are ordered by their expiry, the latest first. One that gets a new lifetime between two pages
-    ///   can be missing or repeated.
+    /// * Held ones, unless filtered by a counted SKU, are ordered by their expiry, the latest first. One that gets a new lifetime between
+    ///   two pages can be missing or repeated.
     ///
-    /// Other lists with a SKU are found in its ledger, including that of its former SKUs. A reservation whose line was removed and added
-    /// again can be on two of their pages.
+    /// Other lists with a counted SKU are found in its ledger, including that of its former SKUs, so they lack reservations that have never
+    /// held its units. A reservation whose line was removed and added again can be on two of their pages.
     ///
     /// # Errors
     /// [`StockError::Invalid`] or [`StockError::Store`].
@@ -167,7 +170,11 @@ impl Stock {
         limit: u32,
     ) -> Result<Page<Reservation, ReservationCursor>, StockError> {
         check_reference(filter.reference.as_deref())?;
-        let sources = self.sources(filter).await?;
+        let former = match &filter.sku {
+            Some(sku) => self.former_skus(sku).await?,
+            None => Vec::new(),
+        };
+        let sources = self.sources(filter, &former, cursor).await?;
         let start = cursor.map_or(0, |cursor| cursor.source);
         let mut after = cursor.and_then(|cursor| cursor.after);
         let mut rows = Vec::new();
@@ -191,7 +198,7 @@ impl Stock {
                 .candidates(source, filter, after.take(), max_count)
                 .await?;
             let has_more = found.len() == max_count as usize;
-            let stock = self.short_rows(filter, &found).await?;
+            let stock = self.short_rows(filter, &former, &found).await?;
             rows.extend(found.into_iter().map(|(position, found)| {
                 let cursor = ReservationCursor {
                     source: index,
@@ -199,7 +206,7 @@ impl Stock {
                 };
                 (
                     cursor,
-                    found.filter(|found| filter.matches(found, source, &stock)),
+                    found.filter(|found| filter.matches(found, &former, &stock)),
                 )
             }));
             if has_more {
@@ -209,7 +216,12 @@ impl Stock {
         Ok(Page::of(rows, limit, false))
     }
 
-    async fn sources(&self, filter: &ReservationFilter) -> Result<Vec<Source>, StockError> {
+    async fn sources(
+        &self,
+        filter: &ReservationFilter,
+        former: &[FormerSku],
+        cursor: Option<ReservationCursor>,
+    ) -> Result<Vec<Source>, StockError> {
         let confirmed = Source::Confirmed {
             is_newest_first: filter.only_short,
         };
@@ -217,19 +229,36 @@ impl Stock {
             _ if filter.reference.is_some() => vec![Source::Newest],
             (Some(State::Confirmed), _) => vec![confirmed],
             (None, _) if filter.only_short => vec![confirmed, Source::Held],
-            (Some(State::Held), sku) if sku.is_none() || filter.only_short => vec![Source::Held],
-            (_, None) => vec![Source::Newest],
-            (_, Some(sku)) => {
-                let former = self.former_skus(sku).await?;
+            (Some(State::Held), _) if filter.only_short => vec![Source::Held],
+            (_, Some(sku)) if self.uses_ledger(sku, cursor).await? => {
                 let epoch = former.first().map_or(0, |latest| latest.present_epoch);
                 let earlier = former
-                    .into_iter()
-                    .map(|name| Source::Ledger(name.sku, name.epoch..name.last_version));
+                    .iter()
+                    .map(|name| Source::Ledger(name.sku.clone(), name.epoch..name.last_version));
                 once(Source::Ledger(sku.clone(), epoch..i64::MAX))
                     .chain(earlier)
                     .collect()
             }
+            (Some(State::Held), _) => vec![Source::Held],
+            _ => vec![Source::Newest],
         })
+    }
+
+    /// Whether a list finds a SKU's reservations in its ledger. Selling a bundle or an uncounted SKU leaves no movement there.
+    async fn uses_ledger(
+        &self,
+        sku: &str,
+        cursor: Option<ReservationCursor>,
+    ) -> Result<bool, StockError> {
+        // A list continues as it has begun, even if the product has changed since.
+        if let Some(cursor) = cursor {
+            return Ok(cursor.after.is_none_or(|(_, id)| id.is_nil()));
+        }
+        let is_bundle = self
+            .row(sku)
+            .await?
+            .is_some_and(|row| !row.components.is_empty());
+        Ok(!is_bundle && !self.engine.backend.is_uncounted(sku).await?)
     }
 
     /// Reads up to `limit` rows of a source.
@@ -314,6 +343,7 @@ impl Stock {
     async fn short_rows(
         &self,
         filter: &ReservationFilter,
+        former: &[FormerSku],
         found: &[Candidate],
     ) -> Result<Vec<StockRow>, StockError> {
         if !filter.only_short {
@@ -322,9 +352,8 @@ impl Stock {
         let parts = found
             .iter()
             .flat_map(|(_, found)| found)
-            .flat_map(Reservation::parts);
-        let mut skus: BTreeSet<_> = parts.map(|part| part.sku.clone()).collect();
-        skus.retain(|sku| filter.sku.as_ref().is_none_or(|wanted| wanted == sku));
+            .flat_map(|found| filter.parts(found, former));
+        let skus: BTreeSet<_> = parts.map(|part| part.sku.clone()).collect();
         let mut rows = self.rows(skus.into_iter().collect()).await?;
         rows.retain(|row| row.shortage() > 0);
         Ok(rows)
@@ -338,28 +367,69 @@ impl ReservationFilter {
             Source::Newest => self.state.is_none(),
             _ => true,
         };
-        has_state && self.sku.is_none() && !self.only_short && !self.only_imported
+        has_state
+            && self.sku.is_none()
+            && self.location.is_none()
+            && !self.only_short
+            && !self.only_imported
     }
 
-    fn matches(&self, found: &Reservation, source: &Source, short: &[StockRow]) -> bool {
-        let has_sku = |sku: &String| match source {
-            Source::Confirmed { .. } => found.renamable().any(|line| line.sku == *sku),
-            // A cart keeps its old SKU, and an order gets the new one.
-            Source::Ledger(former, _) if HeldLine::units(&found.lines, former) > 0 => true,
-            _ => HeldLine::units(&found.lines, sku) > 0,
-        };
+    fn matches(&self, found: &Reservation, former: &[FormerSku], short: &[StockRow]) -> bool {
+        let mut parts = self.parts(found, former);
+        if let Some(location) = &self.location {
+            parts.retain(|part| self.is_at(location, found, part));
+        }
         let is_short = |part: &HeldLine| {
-            let is_own = |(place, _): (&str, i64)| part.unshipped().any(|(own, _)| own == place);
+            let is_own = |(place, _): (&str, i64)| {
+                self.location.as_ref().is_none_or(|wanted| wanted == place)
+                    && part.unshipped().any(|(own, _)| own == place)
+            };
             let mut rows = short.iter().filter(|row| row.sku == part.sku);
             rows.any(|row| match found.state {
                 State::Confirmed => row.shortages_of_orders().any(is_own),
                 _ => row.shortages().any(is_own),
             })
         };
+        // A damaged reservation has no lines, and must still be listed.
+        let needs_part = self.sku.is_some() || self.location.is_some();
         self.state.is_none_or(|state| state == found.state)
-            && self.sku.as_ref().is_none_or(has_sku)
+            && (!needs_part || !parts.is_empty())
             && (!self.only_imported || found.imported)
-            && (!self.only_short || (found.state.is_open() && found.parts().any(is_short)))
+            && (!self.only_short || (found.state.is_open() && parts.into_iter().any(is_short)))
+    }
+
+    /// Returns the parts of a reservation that the SKU selects. A bundle's SKU selects all its components.
+    fn parts<'a>(&self, found: &'a Reservation, former: &[FormerSku]) -> Vec<&'a HeldLine> {
+        let has_sku = |line: &HeldLine| {
+            // A cart keeps its old SKU, and an order gets the new one.
+            self.sku.as_ref().is_none_or(|sku| *sku == line.sku)
+                || former
+                    .iter()
+                    .any(|name| name.sku == line.sku && name.epoch == line.epoch)
+        };
+        let mut parts = Vec::new();
+        for line in &found.lines {
+            parts.extend(
+                line.parts()
+                    .iter()
+                    .filter(|part| has_sku(line) || has_sku(part)),
+            );
+        }
+        parts
+    }
+
+    /// Whether a part concerns a location. A warehouse that has shipped its share of an order has nothing left to do for it.
+    fn is_at(&self, location: &str, found: &Reservation, part: &HeldLine) -> bool {
+        let is_wanted = |quantity: i64, fulfilled: i64| {
+            self.state != Some(State::Confirmed) || fulfilled < quantity
+        };
+        let is_allocated = part
+            .allocations
+            .iter()
+            .any(|units| units.location == location && is_wanted(units.quantity, units.fulfilled));
+        let lacks_location =
+            part.backordered > 0 || (!part.counted && is_wanted(part.quantity, part.fulfilled));
+        is_allocated || (lacks_location && found.locations.iter().any(|code| code == location))
     }
 }
 

@@ -8,6 +8,7 @@ use super::shop::Shop;
 use crate::world::{Fetch as _, Pending as _, merged, product};
 
 on_both_databases! {
+    reservations_are_filtered_by_location_and_by_an_untracked_sku
     stock_is_listed_by_availability_and_hides_inactive_products
     stock_is_searched_by_name_sku_and_barcode
     stock_is_sorted_and_filtered_at_each_location
@@ -239,4 +240,28 @@ async fn movements_and_reservations_are_listed_newest_first(shop: Shop) {
     shop.get("/v1/reservations?cursor=7")
         .refused(400, "invalid-cursor")
         .await;
+}
+
+async fn reservations_are_filtered_by_location_and_by_an_untracked_sku(shop: Shop) {
+    shop.create_location("berlin", true).await;
+    shop.adjust_at("LAMP", "berlin", 1).await;
+    shop.create_order("LAMP", 1).await;
+    shop.edit_product("LAMP", json!({"track_stock": false}))
+        .ok()
+        .await;
+    shop.create_reservation("LAMP", 1).await;
+    for (query, states) in [
+        ("location=berlin", json!(["confirmed"])),
+        ("location=default", json!([])),
+        ("sku=LAMP", json!(["held", "confirmed"])),
+    ] {
+        let path = format!("/v1/reservations?{query}");
+        assert_eq!(shop.list_field(&path, "state").await, states, "{query}");
+    }
+    let unknown = shop.get("/v1/reservations?location=berln").ok().await;
+    assert_eq!(unknown["items"], json!([]));
+    assert_eq!(
+        unknown["unmatched_filters"],
+        json!([{"name": "location", "value": "berln"}])
+    );
 }

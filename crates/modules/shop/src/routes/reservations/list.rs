@@ -11,22 +11,30 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::Shop;
 use crate::problems::to_problem;
+use crate::routes::search::UnmatchedFilter;
+use crate::routes::stock::list::unmatched_location;
 
 /// Page of reservations.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ReservationPage {
-    /// Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` and no `sku` the latest
-    /// expiry. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists the newest first.
+    /// Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` the latest expiry, unless
+    /// `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists
+    /// the newest first.
     items: Vec<Reservation>,
     /// Value of `cursor` for the next page with the same filters; `null` on the last page.
     next_cursor: Option<String>,
+    /// The filter `location`, if no location has that code. The page is then empty. Otherwise this field is omitted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    unmatched_filters: Vec<UnmatchedFilter>,
 }
 
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct ReservationsQuery {
-    /// Only reservations with a line for this SKU whose stock is counted
+    /// Only reservations with this SKU in a line, or as a component of a bundle
     sku: Option<String>,
+    /// Only reservations with units at this location. With `state=confirmed`, only orders that still have units to ship from there
+    location: Option<String>,
     /// Only reservations with this reference
     #[param(min_length = 1, max_length = 200)]
     reference: Option<String>,
@@ -58,10 +66,18 @@ pub(crate) async fn list_reservations(
 ) -> Result<Json<ReservationPage>, Problem> {
     let cursor = query.cursor.as_deref().map(str::parse).transpose();
     let cursor = cursor.map_err(|()| ProblemKind::INVALID_CURSOR)?;
+    if let Some(unmatched) = unmatched_location(&shop, query.location.as_deref()).await? {
+        return Ok(Json(ReservationPage {
+            items: Vec::new(),
+            next_cursor: None,
+            unmatched_filters: vec![unmatched],
+        }));
+    }
     let filter = ReservationFilter {
         state: query.state,
         reference: query.reference,
         sku: query.sku.map(normalize_sku),
+        location: query.location,
         only_short: only("short", query.short)?,
         only_imported: only("imported", query.imported)?,
     };
@@ -74,6 +90,7 @@ pub(crate) async fn list_reservations(
     Ok(Json(ReservationPage {
         items: page.items,
         next_cursor: page.next.map(|cursor| cursor.to_string()),
+        unmatched_filters: Vec::new(),
     }))
 }
 

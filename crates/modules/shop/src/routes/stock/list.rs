@@ -99,13 +99,7 @@ pub(crate) async fn list_stock(
             .ok_or(ProblemKind::INVALID_CURSOR)
     });
     let after = after.transpose()?;
-    if let Some(code) = &query.location
-        && !is_location(&shop, code).await?
-    {
-        let unmatched = UnmatchedFilter {
-            name: "location".to_owned(),
-            value: code.clone(),
-        };
+    if let Some(unmatched) = unmatched_location(&shop, query.location.as_deref()).await? {
         return Ok(Json(StockPage {
             unmatched_filters: vec![unmatched],
             ..StockPage::default()
@@ -141,9 +135,20 @@ pub(crate) async fn list_stock(
     }))
 }
 
-async fn is_location(shop: &Shop, code: &str) -> Result<bool, Problem> {
+/// Returns a list's filter `location` if no location has that code.
+pub(crate) async fn unmatched_location(
+    shop: &Shop,
+    code: Option<&str>,
+) -> Result<Option<UnmatchedFilter>, Problem> {
+    let Some(code) = code else {
+        return Ok(None);
+    };
     let all = shop.sales.locations().list().await.map_err(to_problem)?;
-    Ok(all.iter().any(|location| location.code == code))
+    let is_unknown = all.iter().all(|location| location.code != code);
+    Ok(is_unknown.then(|| UnmatchedFilter {
+        name: "location".to_owned(),
+        value: code.to_owned(),
+    }))
 }
 
 /// Stands in for a SKU that is not UTF-8, and so cannot be looked up. Any other missing variant has just been deleted.
