@@ -27,7 +27,9 @@ use utoipa::ToSchema;
 
 pub use self::draft::ShopProduct;
 pub(crate) use self::edit::mark_withdrawn;
-pub use self::inventory::{Inventory, InventoryLevel, InventoryRow, match_inventory};
+pub use self::inventory::{
+    ExportedQuantity, Inventory, InventoryLevel, InventoryRow, match_inventory,
+};
 pub use self::mapping::{Column, MappedColumn, Mapping};
 pub(crate) use self::prices::has_ended;
 pub use self::reader::Reader;

@@ -42,11 +42,22 @@ pub struct InventoryRow {
     pub line: u64,
     /// The stock by the name of each location; `None` for `not stocked`.
     pub levels: Vec<(String, Option<InventoryLevel>)>,
+    /// The cell `On hand (current)`, if it is filled. Such a row has one level.
+    pub exported: Option<ExportedQuantity>,
     handle: String,
     title: String,
     sku: String,
     /// The name and the value of each option. The name is empty if the row has none.
     options: Vec<(String, String)>,
+}
+
+/// The quantity that a row was exported with, and the merchant's edit. Both include committed and unavailable units.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ExportedQuantity {
+    /// `On hand (current)`; 0 for `not stocked`.
+    pub current: i64,
+    /// `On hand (new)`, unless it is empty or the same.
+    pub new: Option<i64>,
 }
 
 /// The stock of a variant at one location. Shopify's `On hand` is the sum of the three numbers.
@@ -241,6 +252,7 @@ impl Layout {
             return Err(bad_row(row.place.0, "it has more cells than the header"));
         }
         let mut levels = Vec::new();
+        let mut exported = None;
         match self {
             Self::Columns(columns) => {
                 for at in columns {
@@ -258,6 +270,13 @@ impl Layout {
                 let mut numbers = [None; 6];
                 for (number, column) in numbers.iter_mut().zip(states) {
                     *number = column.map_or(Ok(None), |column| quantity(row, column))?;
+                }
+                let [new, current, ..] = numbers;
+                let [_, current_column, ..] = states;
+                if current_column.is_some_and(|column| !row.cell(column).is_empty()) {
+                    let current = current.unwrap_or(0);
+                    let new = new.filter(|new| *new != current);
+                    exported = Some(ExportedQuantity { current, new });
                 }
                 let level = InventoryLevel::new(numbers);
                 let mut cells = states.iter().flatten().map(|column| row.cell(*column));
@@ -281,6 +300,7 @@ impl Layout {
         Ok(InventoryRow {
             line: row.place.0.into(),
             levels,
+            exported,
             handle: clip(row.text("handle"), 1_000).to_owned(),
             title: text(row.text("name"), MAX_NAME),
             sku: Some(sku(row))

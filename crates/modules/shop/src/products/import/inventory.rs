@@ -1,9 +1,11 @@
 //! Import of Shopify's inventory export.
 //!
-//! The file is a snapshot, and merchants import it more than once, before and after their product file. Two rules keep that harmless:
+//! The file is a snapshot, and merchants import it more than once, before and after their product file. Three rules keep that harmless:
 //!
 //! * Without `--set-stock`, a SKU that has a history keeps all of its stock. So an old file cannot undo sales, and two snapshots are never
 //!   mixed: if the store got 9 mugs, and a later file has 5 in the store and 4 in the depot, then filling only the depot would make 13.
+//! * With it, a newer export replaces an older one. But once a SKU's units have moved here, `On hand (current)` is only the number that the
+//!   merchant has seen: an unedited row changes nothing, and an edited one needs that number to be still right.
 //! * Units at `default`, which may have come from the product file, must be identified as one of the file's locations, or they would be
 //!   counted twice.
 //!
@@ -24,17 +26,20 @@ use stanchion_importer::{
     ImportTarget as _, Reason,
 };
 use stanchion_stock::{
-    COUNT_CHUNK, Count, Counted, DEFAULT_LOCATION, MAX_LOCATIONS, Refusal, StockRow,
+    COUNT_CHUNK, Count, Counted, DEFAULT_LOCATION, MAX_LOCATIONS, MovementKind, Refusal, StockRow,
 };
 use stanchion_web::conditional::body_hash;
 use tokio::sync::mpsc;
 
 use self::places::{Places, unavailable_code};
+use super::stock::changed_since_export;
 use super::{Target, applied, invalid, to_catalog};
 use crate::products::shop_files::AdmittedFile;
 
 /// Number of rows that are read at once.
 const ROWS: usize = 500;
+/// Number of movements that are read at once.
+const MOVEMENTS: u32 = 100;
 
 const NOT_STOCKED: InventoryLevel = InventoryLevel {
     units: 0,
@@ -225,7 +230,13 @@ impl<'a> InventoryImport<'a> {
             }
             self.accepted.insert(body_hash(stock.sku.as_bytes()));
             let mut counts = Vec::new();
+            let is_protected =
+                rows.iter().any(|row| row.exported.is_some()) && self.has_moved(&stock).await?;
             for row in rows {
+                if is_protected && !self.is_fresh_edit(row, &stock, rejected) {
+                    self.summary.stock.get_or_insert_default().skipped += 1;
+                    continue;
+                }
                 match self.plan_row(row, &stock).await? {
                     Ok(some) => counts.extend(some.into_iter().map(|count| (count, row.line))),
                     Err(reason) => rejected.push(BadLine {
@@ -278,6 +289,61 @@ impl<'a> InventoryImport<'a> {
         Ok(kept)
     }
 
+    /// Whether units of a SKU may have arrived or left in this shop, which Shopify's numbers would not reflect.
+    async fn has_moved(&self, stock: &StockRow) -> Result<bool, ImportFailure> {
+        let ledger = self.target.products.stock();
+        let mut before = stock.version + 1;
+        while before > stock.epoch + 1 {
+            let page = ledger
+                .movements(&stock.sku, Some(before), MOVEMENTS)
+                .await
+                .map_err(to_catalog)?;
+            let has_moved = page
+                .items
+                .iter()
+                .filter(|entry| entry.version > stock.epoch)
+                .any(|entry| entry.kind.is_physical() || entry.kind == MovementKind::Renamed);
+            match page.items.last() {
+                Some(oldest) if !has_moved => before = oldest.version,
+                // Movements under a former SKU, and those that the retention has removed, may have been shipments too.
+                _ => return Ok(true),
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether a row asks for a new quantity, and the stock is still as it was exported. Reports the row if it is out of date.
+    fn is_fresh_edit(
+        &self,
+        row: &InventoryRow,
+        stock: &StockRow,
+        rejected: &mut Vec<BadLine>,
+    ) -> bool {
+        let (Some(exported), [(name, _)]) = (row.exported, &row.levels[..]) else {
+            return true;
+        };
+        let on_hand = self.places.find(name, stock).map_or(0, |code| {
+            stock.on_hand_at(code) + stock.on_hand_at(&unavailable_code(code))
+        });
+        if exported.current.max(0) == on_hand {
+            return exported.new.is_some();
+        }
+        match exported.new {
+            None => self.warn("unedited_stock", row.line, &stock.sku),
+            // The same file was imported before.
+            Some(new) if new == on_hand => {}
+            Some(_) => rejected.push(BadLine {
+                line: row.line,
+                reason: changed_since_export(
+                    on_hand,
+                    "enter that in `On hand (current)`, and count again",
+                )
+                .into(),
+            }),
+        }
+        false
+    }
+
     /// Returns the counts of a row, and creates their locations.
     async fn plan_row(
         &mut self,
@@ -322,7 +388,11 @@ impl<'a> InventoryImport<'a> {
                 );
             }
             let level = level.unwrap_or(NOT_STOCKED);
-            counts.push(self.count_of(level, &code, stock));
+            counts.push(Count {
+                // A parcel may leave between our check of the row and this count.
+                expected: row.exported.map(|_| stock.on_hand_at(&code)),
+                ..self.count_of(level, &code, stock)
+            });
             counts.extend(
                 self.count_unavailable(level, &code, stock, row.line)
                     .await?,

@@ -195,12 +195,9 @@ impl Target {
                 }
                 // The same sheet was imported before.
                 Counted::Conflict(row) if row.on_hand == count.on_hand => Ok(()),
-                Counted::Conflict(StockRow { on_hand, .. }) => Err(invalid(
-                    "/quantity",
-                    format!(
-                        "is not applied, because the stock has changed since the export and is now {on_hand}: export it again"
-                    ),
-                )),
+                Counted::Conflict(StockRow { on_hand, .. }) => {
+                    Err(changed_since_export(on_hand, "export it again"))
+                }
                 other => applied(other),
             };
             if let Err(error) = result {
@@ -301,6 +298,14 @@ fn new_count(stock: &StatedStock) -> Option<Count> {
             ..Count::default()
         },
     })
+}
+
+/// Returns the error of a row whose exported quantity is out of date.
+pub(super) fn changed_since_export(on_hand: i64, next_step: &str) -> CatalogError {
+    let message = format!(
+        "is not applied, because the stock has changed since the export and is now {on_hand}: {next_step}"
+    );
+    invalid("/quantity", message)
 }
 
 /// Turns the refusal of a count into the error of its row.
