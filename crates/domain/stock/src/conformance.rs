@@ -130,6 +130,7 @@ macro_rules! conformance_cases {
             corrections::a_shipment_that_is_taken_back_is_confirmed_again,
             corrections::the_latest_shipment_is_taken_back_first_and_a_counted_one_adds_nothing,
             corrections::taking_back_restores_only_what_the_shipment_took,
+            corrections::taking_back_a_shipment_does_not_restore_a_unit_that_was_lost_before,
             corrections::a_shipment_is_not_taken_back_to_a_deleted_location_or_product,
             shortages::a_count_below_the_promises_stops_sales_and_confirmations,
             shortages::the_first_customers_to_pay_get_the_remaining_units,

@@ -2,7 +2,7 @@ use stanchion_kernel::Uuid;
 
 use super::{Subject, adjust, from, lines, parcel, refusal};
 use crate::{
-    Confirm, Expire, Fulfill, Locations, Refusal, Reservation, State, StockError, Unfulfill,
+    Adjust, Confirm, Expire, Fulfill, Locations, Refusal, Reservation, State, StockError, Unfulfill,
 };
 
 /// Takes back these lines, or everything if there are none.
@@ -155,6 +155,22 @@ pub(super) async fn taking_back_restores_only_what_the_shipment_took(subject: Su
         [subject.counts("A").await, subject.counts("FREE").await],
         [(1, 3), (0, 1)]
     );
+}
+
+pub(super) async fn taking_back_a_shipment_does_not_restore_a_unit_that_was_lost_before(
+    subject: Subject,
+) {
+    subject.receive("A", 1).await;
+    let write_off = Adjust {
+        occurred_at: Some(subject.moment().await),
+        ..adjust("A", -1)
+    };
+    subject.moment().await;
+    let order = subject.sell(&[("A", 1)]).await;
+    // It stops at 0, because the mistaken shipment has taken the unit.
+    subject.adjust(write_off).await;
+    unfulfill(&subject, order, &[]).await.expect("taken back");
+    assert_eq!(subject.counts("A").await, (0, 1));
 }
 
 pub(super) async fn a_shipment_is_not_taken_back_to_a_deleted_location_or_product(

@@ -46,8 +46,15 @@ impl Decider {
         let mut earlier = history.shortfalls(arrived_at);
         let later = earlier.split_off(&arrived_at);
         // An earlier loss may have found the shelf empty only because later shipments were reported first, and took its units.
+        // One of them may be the very shipment that is being taken back.
+        let taken_back = history
+            .movements
+            .iter()
+            .filter(|movement| movement.shipped > 0 && movement.occurred_at == arrived_at)
+            .map(|movement| movement.moved);
         let mut departed = -history
             .moved_after(arrived_at)
+            .chain(taken_back)
             .filter(|moved| *moved < 0)
             .sum::<i64>();
         for (left_at, missing) in later.into_iter().chain(earlier) {
