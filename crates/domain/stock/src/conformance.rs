@@ -166,6 +166,8 @@ macro_rules! conformance_cases {
             backorders::backorders_follow_a_new_sku,
             preorders::the_delivery_of_preordered_units_puts_no_more_on_sale,
             preorders::only_a_rise_of_the_sellable_total_lowers_an_allotment,
+            preorders::a_late_delivery_lowers_an_allotment_by_its_units_once,
+            preorders::a_count_under_an_earlier_allotment_does_not_spare_the_next_one,
             preorders::a_delivery_does_not_announce_a_short_allotment_again,
             safety_stock::a_cart_takes_the_safety_stock_only_on_request,
             safety_stock::concurrent_carts_on_two_servers_leave_the_safety_stock,

@@ -19,6 +19,10 @@ pub struct UnservedLine {
 /// Error of a use case. Nothing was changed, except after [`StoreError::CommitUnknown`].
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "a refusal contains its stock row, and copying that costs nothing beside the transaction"
+)]
 pub enum ShopError {
     /// SKUs without a variant.
     #[error("no variant has the SKUs {}", .0.join(", "))]

@@ -1,5 +1,7 @@
+use stanchion_kernel::Timestamp;
+
 use super::feed::{changes, tail};
-use super::{Subject, adjust, key, transfer};
+use super::{Subject, adjust, count, key, transfer};
 use crate::{Adjust, Configure, SHORTAGE_TOPIC, Unfulfill};
 
 async fn allot(subject: &Subject, sku: &str, units: i64) {
@@ -10,6 +12,17 @@ async fn allot(subject: &Subject, sku: &str, units: i64) {
         ..Configure::default()
     };
     subject.stock.configure(configure, None).await.expect("set");
+}
+
+/// Books a late delivery of `A`, and returns the units on hand and the allotment afterwards.
+async fn deliver_at(subject: &Subject, units: i64, at: Timestamp) -> (i64, i64) {
+    let delivery = Adjust {
+        occurred_at: Some(at),
+        ..adjust("A", units)
+    };
+    let row = subject.adjust(delivery).await;
+    assert_eq!(row, subject.row("A").await);
+    (row.on_hand, row.backorder_limit)
 }
 
 pub(super) async fn the_delivery_of_preordered_units_puts_no_more_on_sale(subject: Subject) {
@@ -67,6 +80,32 @@ pub(super) async fn only_a_rise_of_the_sellable_total_lowers_an_allotment(subjec
     assert_eq!(subject.row("B").await.backorder_limit, 12);
     assert_eq!(subject.receive("B", 1).await.backorder_limit, 11);
     assert!(!subject.row("A").await.preorder);
+}
+
+pub(super) async fn a_late_delivery_lowers_an_allotment_by_its_units_once(subject: Subject) {
+    allot(&subject, "A", 20).await;
+    subject.order(&[("A", 20)]).await;
+    // Two deliveries of 5 arrive, and 4 units are gone before the count.
+    let morning = subject.moment().await;
+    subject.find("A", None, 6).await;
+    assert_eq!(deliver_at(&subject, 5, morning).await, (6, 14));
+    assert_eq!(deliver_at(&subject, 5, morning).await, (6, 10));
+    // A write-off overtakes the third one, and stops at 0.
+    let noon = subject.moment().await;
+    subject.receive("A", -7).await;
+    assert_eq!(deliver_at(&subject, 5, noon).await, (4, 5));
+}
+
+pub(super) async fn a_count_under_an_earlier_allotment_does_not_spare_the_next_one(
+    subject: Subject,
+) {
+    allot(&subject, "A", 5).await;
+    subject.find("A", None, 5).await;
+    allot(&subject, "A", 20).await;
+    // Three units arrive, and two are gone before the count.
+    let morning = subject.moment().await;
+    subject.find("A", None, 6).await;
+    assert_eq!(deliver_at(&subject, 3, morning).await, (6, 17));
 }
 
 pub(super) async fn a_delivery_does_not_announce_a_short_allotment_again(subject: Subject) {

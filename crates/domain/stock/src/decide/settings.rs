@@ -28,6 +28,10 @@ impl Decider {
         let defaults = self.defaults;
         let row = self.change(&configure.sku, entry);
         apply(configure, defaults, row);
+        if row.backorder_limit != current.backorder_limit {
+            // Earlier counts have not lowered the new allotment.
+            row.counted_arrivals = 0;
+        }
         Ok(Outcome::Changed(row.clone()))
     }
 }

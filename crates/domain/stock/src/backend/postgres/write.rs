@@ -137,6 +137,7 @@ fn with_all_columns(sql: &'static str, now: Timestamp, rows: &[&ChangedRow]) -> 
         .bind(column(rows, |(_, row)| {
             row.restock_expected_at.map(Timestamp::to_datetime)
         }))
+        .bind(column(rows, |(_, row)| row.counted_arrivals))
 }
 
 fn update_reservations(plan: &Plan) -> Result<PgQuery, StoreError> {
