@@ -14,7 +14,7 @@ mod workload;
 mod wrong;
 
 pub use history::{Change, Decision, Event, History, Left, Request, Response};
-pub use month::Month;
+pub use month::{Month, ShopFault};
 pub use oracle::check;
 pub use simulation::{LOCKED_SKU, Simulation};
 pub use wrong::Wrong;

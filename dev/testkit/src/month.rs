@@ -1,14 +1,18 @@
 //! A month of a shop, checked against its physical shelves.
 //!
 //! A ledger can be consistent and still oversell: if it forgets five paid tents that leave tomorrow, tonight's count puts them on sale
-//! again. So the month never reads the ledger. It keeps its own shelves, tells the [`Shop`] what a real one would, and checks two things:
+//! again. So the month keeps its own shelves, tells the [`Shop`] what a real one would, often late, and checks two things:
 //!
-//! * No order is confirmed without a unit or an allowed backorder, unless a loss has not been reported yet.
-//! * After a true count, all sellable units that are not paid for can be reserved.
+//! * No order is confirmed without a unit, an allowed backorder or a unit that the supplier still owes, unless a loss or a mistake has not
+//!   been reported yet.
+//! * Once everything is reported, all sellable units that are not paid for are offered and can be reserved.
 
+mod customers;
 mod days;
+mod product;
+mod staff;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use stanchion_kernel::Timestamp;
@@ -21,6 +25,8 @@ pub const STORE: &str = "default";
 pub const DAMAGED: &str = "damaged";
 
 /// The operations of a shop system that has the locations [`WAREHOUSE`], [`STORE`] and [`DAMAGED`]. They panic on an unexpected result.
+///
+/// Only a late report has an `occurred_at`.
 pub trait Shop {
     /// The id of a reservation.
     type Id: Clone;
@@ -31,10 +37,24 @@ pub trait Shop {
     fn pass(&self, duration: Duration) -> impl Future<Output = ()>;
     /// Creates a product without units.
     fn add_product(&self, sku: &str, backorder_limit: i64) -> impl Future<Output = ()>;
+    /// Takes preorders for the units that a supplier has promised.
+    fn allow_preorders(&self, sku: &str, units: i64) -> impl Future<Output = ()>;
     /// Books a delivery or a write-off.
-    fn adjust(&self, sku: &str, location: &str, delta: i64) -> impl Future<Output = ()>;
-    /// Books the move of one unit.
-    fn transfer(&self, sku: &str, from: &str, to: &str) -> impl Future<Output = ()>;
+    fn adjust(
+        &self,
+        sku: &str,
+        location: &str,
+        delta: i64,
+        occurred_at: Option<Timestamp>,
+    ) -> impl Future<Output = ()>;
+    /// Books the move of one unit; `false` if the shop knows of none at the source.
+    fn transfer(
+        &self,
+        sku: &str,
+        from: &str,
+        to: &str,
+        occurred_at: Option<Timestamp>,
+    ) -> impl Future<Output = bool>;
     /// Reports a count, which may be superseded.
     fn count(
         &self,
@@ -48,11 +68,48 @@ pub trait Shop {
     /// Confirms a held or expired cart; `false` if there are too few units.
     fn confirm(&self, id: &Self::Id) -> impl Future<Output = bool>;
     /// Ships one unit of a cart or an order from a location; `false` if it gets none there.
-    fn fulfill(&self, id: &Self::Id, sku: &str, location: &str) -> impl Future<Output = bool>;
-    /// Gives up a cart, or cancels the rest of an order.
+    fn fulfill(
+        &self,
+        id: &Self::Id,
+        sku: &str,
+        location: &str,
+        occurred_at: Option<Timestamp>,
+    ) -> impl Future<Output = bool>;
+    /// Takes back an order's last shipment of one unit.
+    fn unfulfill(&self, id: &Self::Id, sku: &str) -> impl Future<Output = ()>;
+    /// Gives up a cart, unless it has been paid for.
+    fn expire(&self, id: &Self::Id) -> impl Future<Output = ()>;
+    /// Cancels a cart or the rest of an order for good.
     fn release(&self, id: &Self::Id) -> impl Future<Output = ()>;
     /// Restocks one shipped unit.
-    fn take_return(&self, id: &Self::Id, sku: &str, location: &str) -> impl Future<Output = ()>;
+    fn take_return(
+        &self,
+        id: &Self::Id,
+        sku: &str,
+        location: &str,
+        occurred_at: Option<Timestamp>,
+    ) -> impl Future<Output = ()>;
+    /// Reads the quantity that other channels may offer.
+    fn offerable(&self, sku: &str) -> impl Future<Output = i64>;
+    /// Returns the quantity that the shop's marketplace shows, which may be out of date.
+    fn marketplace_offer(&self, sku: &str) -> i64;
+}
+
+/// The result of a month.
+#[derive(Clone, Debug, Default)]
+pub struct Summary {
+    /// Number of units that customers paid for.
+    pub sold: i64,
+    /// Number of sold units that did not exist, although the shop had been told enough to know that.
+    pub missing: i64,
+    /// Number of checks that found sellable units which could not be reserved.
+    pub strandings: i64,
+    /// The quantity of each SKU that can be sold at the end, according to the shelves. It is at least 1.
+    pub for_sale: BTreeMap<&'static str, i64>,
+    /// The kinds of events that happened.
+    pub happened: BTreeSet<String>,
+    /// The first disagreement with the shelves. A correct shop has none.
+    pub failure: Option<Failure>,
 }
 
 /// A disagreement between a shop and its shelves.
@@ -64,7 +121,7 @@ pub struct Failure {
     pub diary: String,
 }
 
-/// Runs 30 days that depend only on the seed and on the shop's responses. Returns the kinds of events that happened.
-pub async fn run(shop: &impl Shop, seed: u64) -> Result<BTreeSet<&'static str>, Failure> {
+/// Runs 30 days that depend only on the seed and on the shop's responses.
+pub async fn run(shop: &impl Shop, seed: u64) -> Summary {
     days::run(shop, seed).await
 }

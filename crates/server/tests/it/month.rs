@@ -1,16 +1,26 @@
 //! A month of a shop through the binary, checked against its physical shelves.
+//!
+//! The shop also sells on a marketplace, which reads a SKU only when `quantity.changed` names it. The server is killed in the middle of the
+//! month, and again right after its last sales. No later change could make up for a lost event then.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_kernel::{Clock, Timestamp};
-use stanchion_testkit::assert_contains;
 use stanchion_testkit::month::{self, DAMAGED, Shop, WAREHOUSE};
+use stanchion_testkit::{Process, assert_contains, eventually};
 
+use crate::events::shop::Webhook;
+use crate::process::DEADLINE;
 use crate::server::{Fetch as _, Server, id_of};
 use crate::site::Site;
+
+/// The step of a reservation before which the server is killed. It is near the middle of the month.
+const CRASH_STEP: u64 = 400;
 
 #[tokio::test]
 async fn a_month_of_a_shop_matches_its_shelves_on_sqlite() {
@@ -24,36 +34,118 @@ async fn a_month_of_a_shop_matches_its_shelves_on_postgres() {
 }
 
 async fn run_month(site: &Site, seed: u64) {
-    let server = Server::with_key(site.serve()).await;
+    let webhook = Webhook::start().await;
+    site.write(
+        "month.toml",
+        webhook.section("marketplace", "quantity.changed"),
+    );
+    let server = Server::with_key(serve(site)).await;
     for (code, sellable) in [(WAREHOUSE, true), (DAMAGED, false)] {
         let location = json!({"name": code, "priority": -1, "sellable": sellable});
         server.put(&format!("/v1/locations/{code}"), location).await;
     }
     let shop = HttpShop {
-        server,
+        site,
+        server: RefCell::new(Rc::new(server)),
         clock: Clock::system(),
         steps: Cell::new(0),
+        webhook,
+        handled_events: RefCell::default(),
+        offers: RefCell::default(),
     };
-    if let Err(failure) = month::run(&shop, seed).await {
+    let summary = month::run(&shop, seed).await;
+    if let Some(failure) = summary.failure {
         panic!("{}\n{}", failure.what, failure.diary);
     }
+    assert!(shop.steps.get() > CRASH_STEP, "the month had no crash");
+    sell_out_and_crash(&shop, &summary.for_sale).await;
     assert_contains(&site.succeed(&["audit"]).await, "the ledger is consistent");
 }
 
-struct HttpShop {
-    server: Server,
+async fn sell_out_and_crash(shop: &HttpShop<'_>, for_sale: &BTreeMap<&str, i64>) {
+    for (sku, quantity) in for_sale {
+        shop.wait_for_offer(sku, *quantity).await;
+    }
+    // Only the next server can tell the marketplace about these sales.
+    shop.webhook.respond(|_| Some(503));
+    for (sku, quantity) in for_sale {
+        let cart = shop.reserve(sku, *quantity).await.expect("the last units");
+        assert!(shop.confirm(&cart).await);
+    }
+    shop.crash().await;
+    for sku in for_sale.keys() {
+        let order = shop.reserve(sku, shop.marketplace_offer(sku)).await;
+        assert_eq!(order, None, "the marketplace's order of {sku} is too late");
+    }
+    shop.webhook.respond(|_| Some(204));
+    for sku in for_sale.keys() {
+        shop.wait_for_offer(sku, 0).await;
+    }
+}
+
+fn serve(site: &Site) -> Process {
+    site.serve().env("STANCHION_CONFIG", "month.toml")
+}
+
+struct HttpShop<'a> {
+    site: &'a Site,
+    server: RefCell<Rc<Server>>,
     /// The database runs on this machine, so this is its clock too.
     clock: Clock,
     /// Number of steps so far. It makes their idempotency keys unique.
     steps: Cell<u64>,
+    /// The marketplace's endpoint.
+    webhook: Webhook,
+    /// The ids of the events that the marketplace has handled. An old event that is sent again must not hide the loss of a new one.
+    handled_events: RefCell<BTreeSet<String>>,
+    /// The marketplace's quantities.
+    offers: RefCell<BTreeMap<String, i64>>,
 }
 
-impl HttpShop {
+impl HttpShop<'_> {
+    fn server(&self) -> Rc<Server> {
+        Rc::clone(&self.server.borrow())
+    }
+
+    /// Kills the server and starts it again.
+    async fn crash(&self) {
+        let old = self.server();
+        old.running.sigkill();
+        old.running.wait(DEADLINE).await;
+        let mut new = Server::start(serve(self.site)).await;
+        new.key.clone_from(&old.key);
+        self.server.replace(Rc::new(new));
+    }
+
+    /// Lets the marketplace read the SKUs of its new events.
+    async fn handle_events(&self) {
+        for event in self.webhook.accepted() {
+            let id = id_of(&event).to_owned();
+            if self.handled_events.borrow_mut().insert(id) {
+                let sku = event["subject"].as_str().expect("a SKU");
+                let offerable = self.offerable(sku).await;
+                self.offers.borrow_mut().insert(sku.to_owned(), offerable);
+            }
+        }
+    }
+
+    async fn wait_for_offer(&self, sku: &str, quantity: i64) {
+        let name = format!("the marketplace offers {quantity} of {sku}");
+        eventually(&name, DEADLINE, || async {
+            self.handle_events().await;
+            self.marketplace_offer(sku) == quantity
+        })
+        .await;
+    }
+
     /// Sends a step of a reservation or a new one. Returns `None` if there are too few units.
     async fn step(&self, path: &str, body: Option<Value>) -> Option<Value> {
         self.steps.update(|steps| steps + 1);
+        if self.steps.get() == CRASH_STEP {
+            self.crash().await;
+        }
         let mut request = self
-            .server
+            .server()
             .request(Method::POST, &format!("/v1/reservations{path}"))
             .header("idempotency-key", self.steps.get());
         if let Some(body) = &body {
@@ -69,46 +161,62 @@ impl HttpShop {
     }
 }
 
-fn one_unit(sku: &str, location: &str) -> Value {
-    json!({"lines": [{"sku": sku, "quantity": 1}], "location": location})
+fn one_unit(sku: &str, location: &str, occurred_at: Option<Timestamp>) -> Value {
+    json!({"lines": [{"sku": sku, "quantity": 1}], "location": location, "occurred_at": occurred_at})
 }
 
-impl Shop for HttpShop {
+impl Shop for HttpShop<'_> {
     type Id = String;
 
     fn now(&self) -> Timestamp {
         self.clock.now()
     }
 
-    async fn pass(&self, _duration: Duration) {}
+    async fn pass(&self, _duration: Duration) {
+        self.handle_events().await;
+    }
 
     async fn add_product(&self, sku: &str, backorder_limit: i64) {
-        self.server.product(sku).await;
+        self.server().product(sku).await;
         let settings = json!({"backorder_limit": backorder_limit});
-        self.server
+        self.server()
             .ok(Method::PATCH, &format!("/v1/stock/{sku}"), settings)
             .await;
     }
 
-    async fn adjust(&self, sku: &str, location: &str, delta: i64) {
-        let adjustment = json!({"location": location, "delta": delta});
-        self.server
+    async fn allow_preorders(&self, sku: &str, units: i64) {
+        let settings = json!({"backorder_limit": units, "preorder": true});
+        self.server()
+            .ok(Method::PATCH, &format!("/v1/stock/{sku}"), settings)
+            .await;
+    }
+
+    async fn adjust(&self, sku: &str, location: &str, delta: i64, occurred_at: Option<Timestamp>) {
+        let adjustment = json!({"location": location, "delta": delta, "occurred_at": occurred_at});
+        self.server()
             .post(&format!("/v1/stock/{sku}/adjustments"), adjustment)
             .await;
     }
 
-    async fn transfer(&self, sku: &str, from: &str, to: &str) {
-        let transfer = json!({"from": from, "to": to, "quantity": 1});
-        self.server
-            .post(&format!("/v1/stock/{sku}/transfers"), transfer)
-            .await;
+    async fn transfer(
+        &self,
+        sku: &str,
+        from: &str,
+        to: &str,
+        occurred_at: Option<Timestamp>,
+    ) -> bool {
+        let transfer = json!({"from": from, "to": to, "quantity": 1, "occurred_at": occurred_at});
+        let path = format!("/v1/stock/{sku}/transfers");
+        let (status, response) = self.server().call(Method::POST, &path, &transfer).await;
+        assert!(matches!(status, 200 | 409), "{path}: {status} {response}");
+        status == 200
     }
 
     async fn count(&self, sku: &str, location: &str, on_hand: i64, counted_at: Timestamp) {
         let line =
             json!({"sku": sku, "location": location, "on_hand": on_hand, "counted_at": counted_at});
         let request = self
-            .server
+            .server()
             .request(Method::POST, "/v1/stock-counts")
             .header("content-type", "application/x-ndjson")
             .body(format!("{line}\n"));
@@ -124,11 +232,30 @@ impl Shop for HttpShop {
         self.step(&format!("/{id}/confirm"), None).await.is_some()
     }
 
-    async fn fulfill(&self, id: &String, sku: &str, location: &str) -> bool {
-        let shipment = one_unit(sku, location);
+    async fn fulfill(
+        &self,
+        id: &String,
+        sku: &str,
+        location: &str,
+        occurred_at: Option<Timestamp>,
+    ) -> bool {
+        let shipment = one_unit(sku, location, occurred_at);
         self.step(&format!("/{id}/fulfill"), Some(shipment))
             .await
             .is_some()
+    }
+
+    async fn unfulfill(&self, id: &String, sku: &str) {
+        let shipment = json!({"lines": [{"sku": sku, "quantity": 1}]});
+        self.step(&format!("/{id}/unfulfill"), Some(shipment))
+            .await
+            .expect("a correction needs no units");
+    }
+
+    async fn expire(&self, id: &String) {
+        self.step(&format!("/{id}/expire"), None)
+            .await
+            .expect("an expiry needs no units");
     }
 
     async fn release(&self, id: &String) {
@@ -137,10 +264,25 @@ impl Shop for HttpShop {
             .expect("a release needs no units");
     }
 
-    async fn take_return(&self, id: &String, sku: &str, location: &str) {
-        let returned = one_unit(sku, location);
+    async fn take_return(
+        &self,
+        id: &String,
+        sku: &str,
+        location: &str,
+        occurred_at: Option<Timestamp>,
+    ) {
+        let returned = one_unit(sku, location, occurred_at);
         self.step(&format!("/{id}/returns"), Some(returned))
             .await
             .expect("a return needs no units");
+    }
+
+    async fn offerable(&self, sku: &str) -> i64 {
+        let stock = self.server().get(&format!("/v1/stock/{sku}")).await;
+        stock["offerable"].as_i64().expect("a tracked SKU")
+    }
+
+    fn marketplace_offer(&self, sku: &str) -> i64 {
+        self.offers.borrow().get(sku).copied().unwrap_or(0)
     }
 }

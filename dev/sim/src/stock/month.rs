@@ -1,17 +1,17 @@
 //! The real stock on simulated time, as the shop of [`stanchion_testkit::month`].
 
-use std::collections::BTreeSet;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_stock::{
-    Adjust, Configure, Confirm, Count, Counted, Fulfill, Lines, Refusal, Release, Reservation,
-    Reserve, Return, Stock, StockConfig, StockError, Strategy, Transfer,
+    Adjust, Configure, Confirm, Count, Counted, Expire, Fulfill, Lines, Refusal, Release,
+    Reservation, Reserve, Return, Stock, StockConfig, StockError, Strategy, Transfer, Unfulfill,
 };
-use stanchion_testkit::month::{self, Shop};
+use stanchion_testkit::month::{self, Shop, Summary};
 
-use crate::Breach;
 use crate::random::Random;
 use crate::stock::database::Database;
 use crate::stock::server::Servers;
@@ -22,42 +22,44 @@ use crate::time::on_paused_time;
 pub struct Month {
     /// The seed.
     pub seed: u64,
-    /// Whether a payment also takes the units off the ledger's shelf. The month must detect this fault.
-    pub ships_on_confirmation: bool,
+    /// A fault that the month must detect.
+    pub fault: Option<ShopFault>,
+}
+
+/// A way to use a correct ledger and still sell units that do not exist.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ShopFault {
+    /// A payment also takes the units off the ledger's shelf.
+    ShipsOnConfirmation,
+    /// Late reports do not say when the units moved.
+    OmitsOccurredAt,
+    /// Preorders use a plain backorder limit, which opens again after each delivery.
+    OmitsPreorder,
 }
 
 impl Month {
-    /// Runs the month on paused time, and returns the kinds of events that happened.
-    ///
-    /// # Errors
-    /// The first disagreement with the shelves.
+    /// Runs the month on paused time.
     ///
     /// # Panics
     /// Panics if the ledger panics, or refuses a fact.
-    pub fn run(self) -> Result<BTreeSet<&'static str>, Breach> {
-        let Self {
-            seed,
-            ships_on_confirmation,
-        } = self;
+    pub fn run(self) -> Summary {
         on_paused_time(async {
-            let database = Arc::new(Database::new(Random::new(seed), None));
-            let servers = Servers::new(database, Arc::default(), StockConfig::default(), 1);
+            let database = Arc::new(Database::new(Random::new(self.seed), None));
             let shop = SimulatedShop {
-                servers,
-                ships_on_confirmation,
+                servers: Servers::new(database, Arc::default(), StockConfig::default(), 1),
+                fault: self.fault,
+                offers: RefCell::default(),
             };
-            month::run(&shop, seed).await.map_err(|failure| Breach {
-                seed,
-                what: failure.what,
-                tail: failure.diary,
-            })
+            month::run(&shop, self.seed).await
         })
     }
 }
 
 struct SimulatedShop {
     servers: Servers,
-    ships_on_confirmation: bool,
+    fault: Option<ShopFault>,
+    /// The marketplace's quantities. The simulation has no webhooks, so they are those that the month has read last.
+    offers: RefCell<BTreeMap<String, i64>>,
 }
 
 impl SimulatedShop {
@@ -75,9 +77,17 @@ impl SimulatedShop {
         }
     }
 
+    fn has(&self, fault: ShopFault) -> bool {
+        self.fault == Some(fault)
+    }
+
+    fn reported_time(&self, occurred_at: Option<Timestamp>) -> Option<Timestamp> {
+        occurred_at.filter(|_| !self.has(ShopFault::OmitsOccurredAt))
+    }
+
     /// Whether the faulty shop has shipped the order already, so that it has nothing left to record.
     fn has_shipped_early(&self, result: &Result<Reservation, StockError>) -> bool {
-        self.ships_on_confirmation
+        self.has(ShopFault::ShipsOnConfirmation)
             && matches!(result, Err(StockError::Refused(Refusal::Settled { .. })))
     }
 }
@@ -110,25 +120,48 @@ impl Shop for SimulatedShop {
             .expect("a limit");
     }
 
-    async fn adjust(&self, sku: &str, location: &str, delta: i64) {
+    async fn allow_preorders(&self, sku: &str, units: i64) {
+        let configure = Configure {
+            sku: sku.to_owned(),
+            backorder_limit: Some(units),
+            preorder: Some(!self.has(ShopFault::OmitsPreorder)),
+            ..Configure::default()
+        };
+        self.stock()
+            .configure(configure, None)
+            .await
+            .expect("an allotment");
+    }
+
+    async fn adjust(&self, sku: &str, location: &str, delta: i64, occurred_at: Option<Timestamp>) {
         let adjust = Adjust {
             location: Some(location.to_owned()),
+            occurred_at: self.reported_time(occurred_at),
             ..Adjust::new(sku, delta)
         };
         self.stock().adjust(adjust, None).await.expect("a fact");
     }
 
-    async fn transfer(&self, sku: &str, from: &str, to: &str) {
+    async fn transfer(
+        &self,
+        sku: &str,
+        from: &str,
+        to: &str,
+        occurred_at: Option<Timestamp>,
+    ) -> bool {
         let transfer = Transfer {
             sku: sku.to_owned(),
             from: from.to_owned(),
             to: to.to_owned(),
             quantity: 1,
+            occurred_at: self.reported_time(occurred_at),
             ..Transfer::default()
         };
-        let result = self.stock().transfer(transfer, None).await;
-        // The faulty shop cannot move a unit that it has shipped too early.
-        assert!(result.is_ok() || self.ships_on_confirmation, "{result:?}");
+        match self.stock().transfer(transfer, None).await {
+            Ok(_) => true,
+            Err(StockError::Refused(Refusal::OutOfBounds { .. })) => false,
+            Err(error) => panic!("a transfer fails only for lack of units: {error}"),
+        }
     }
 
     async fn count(&self, sku: &str, location: &str, on_hand: i64, counted_at: Timestamp) {
@@ -154,20 +187,45 @@ impl Shop for SimulatedShop {
 
     async fn confirm(&self, id: &Uuid) -> bool {
         let order = Self::served(self.stock().confirm(*id, Confirm::default(), None).await);
-        if order.is_some() && self.ships_on_confirmation {
+        if order.is_some() && self.has(ShopFault::ShipsOnConfirmation) {
             let _backorders_stay = self.stock().fulfill(*id, Fulfill::default(), None).await;
         }
         order.is_some()
     }
 
-    async fn fulfill(&self, id: &Uuid, sku: &str, location: &str) -> bool {
+    async fn fulfill(
+        &self,
+        id: &Uuid,
+        sku: &str,
+        location: &str,
+        occurred_at: Option<Timestamp>,
+    ) -> bool {
         let fulfill = Fulfill {
             lines: Some(lines(sku, 1)),
             location: Some(location.to_owned()),
+            occurred_at: self.reported_time(occurred_at),
             ..Fulfill::default()
         };
         let result = self.stock().fulfill(*id, fulfill, None).await;
         self.has_shipped_early(&result) || Self::served(result).is_some()
+    }
+
+    async fn unfulfill(&self, id: &Uuid, sku: &str) {
+        let unfulfill = Unfulfill {
+            lines: Some(lines(sku, 1)),
+            ..Unfulfill::default()
+        };
+        self.stock()
+            .unfulfill(*id, unfulfill, None)
+            .await
+            .expect("a shipment");
+    }
+
+    async fn expire(&self, id: &Uuid) {
+        self.stock()
+            .expire(*id, Expire::default(), None)
+            .await
+            .expect("every state allows it");
     }
 
     async fn release(&self, id: &Uuid) {
@@ -178,11 +236,17 @@ impl Shop for SimulatedShop {
         );
     }
 
-    async fn take_return(&self, id: &Uuid, sku: &str, location: &str) {
+    async fn take_return(
+        &self,
+        id: &Uuid,
+        sku: &str,
+        location: &str,
+        occurred_at: Option<Timestamp>,
+    ) {
         let returned = Return {
             lines: lines(sku, 1),
             location: Some(location.to_owned()),
-            occurred_at: None,
+            occurred_at: self.reported_time(occurred_at),
             if_version: None,
             key: None,
         };
@@ -190,5 +254,16 @@ impl Shop for SimulatedShop {
             .take_return(*id, returned, None)
             .await
             .expect("a shipped unit");
+    }
+
+    async fn offerable(&self, sku: &str) -> i64 {
+        let row = self.stock().row(sku).await.expect("a read");
+        let offerable = row.expect("a row").offerable();
+        self.offers.borrow_mut().insert(sku.to_owned(), offerable);
+        offerable
+    }
+
+    fn marketplace_offer(&self, sku: &str) -> i64 {
+        self.offers.borrow().get(sku).copied().unwrap_or(0)
     }
 }
