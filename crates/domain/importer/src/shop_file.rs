@@ -33,7 +33,7 @@ pub use self::inventory::{
 pub use self::mapping::{Column, MappedColumn, Mapping};
 pub(crate) use self::prices::has_ended;
 pub use self::reader::Reader;
-pub use self::sheet::{Sheet, SheetColumns};
+pub use self::sheet::{Sheet, SheetColumns, SheetStock};
 use self::table::Row;
 
 /// Number of bytes at the start of a file that [`detect`] needs.

@@ -8,7 +8,7 @@ use futures_util::stream::BoxStream;
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use stanchion_catalog::{Audience, Catalog, CatalogError, Product};
 use stanchion_importer::export_pages;
-use stanchion_importer::shop_file::SheetColumns;
+use stanchion_importer::shop_file::{SheetColumns, SheetStock};
 use stanchion_kernel::Uuid;
 use stanchion_stock::{DEFAULT_LOCATION, Locations, Stock};
 
@@ -18,7 +18,7 @@ use crate::products::import::to_catalog;
 const BYTE_ORDER_MARK: &str = "\u{FEFF}";
 
 /// Exports the products with these `ids`, or without any the whole catalog, as CSV with one row for each variant. With `stock` it has the
-/// two columns of quantities.
+/// two columns of quantities, and the time at which they were read.
 ///
 /// It reads the catalog twice, because the header names the attributes. The first chunk comes as soon as the database has responded.
 pub fn export_sheet(
@@ -55,11 +55,16 @@ async fn rows(
     stock: Option<(Stock, Locations)>,
     products: Vec<Product>,
 ) -> Result<BoxStream<'static, Result<Bytes, CatalogError>>, CatalogError> {
-    let on_hand = match stock {
-        Some((stock, locations)) => on_hand(&stock, &locations, &products).await?,
-        None => HashMap::new(),
+    let stock = match stock {
+        Some((stock, locations)) => {
+            // The time comes first, so that a count in between is later than the export.
+            let read_at = Some(stock.now().await.map_err(to_catalog)?);
+            let on_hand = on_hand(&stock, &locations, &products).await?;
+            SheetStock { on_hand, read_at }
+        }
+        None => SheetStock::default(),
     };
-    Ok(stream::iter(columns.rows(products, on_hand).map(Ok)).boxed())
+    Ok(stream::iter(columns.rows(products, stock).map(Ok)).boxed())
 }
 
 /// Returns the units of each variant whose stock one number can describe.

@@ -26,6 +26,7 @@ on_both_databases! {
     an_inventory_export_needs_the_right_to_change_stock
     a_product_file_needs_that_right_to_change_existing_stock
     an_edited_export_sets_only_the_edited_quantities
+    the_same_sheet_never_applies_twice
     an_export_has_the_quantity_again_when_the_other_location_is_deleted
     the_rows_of_a_sku_apply_in_every_batch
     a_dry_run_lists_the_orders_that_it_would_replace
@@ -473,6 +474,37 @@ async fn an_edited_export_sets_only_the_edited_quantities(shop: Shop) {
     let variants = shop.variants().await;
     assert_eq!(variants["A"]["units"], Value::Null);
     assert_eq!(variants["B"]["units"], 8);
+}
+
+async fn the_same_sheet_never_applies_twice(shop: Shop) {
+    let file = "sku,name,price,status\nA,Lamp,9,active\nB,Bowl,9,active";
+    shop.import("currency=EUR", file).await;
+    let export_and_enter_8 = async || {
+        let export = shop
+            .world
+            .get_as(&shop.key, "/v1/catalog/export?format=csv");
+        export.read_text().await.replace(",EUR,0,,'", ",EUR,0,8,'")
+    };
+    let import = async |sheet: &str, expected: &str| {
+        let missed = shop
+            .step(&format!("set_stock=true\n{sheet}{expected}"))
+            .await;
+        assert_eq!(missed, [""; 0]);
+    };
+    let sheet = export_and_enter_8().await;
+    // The bowls reach their new quantity without the sheet.
+    shop.post("/v1/stock/B/adjustments", json!({"delta": 8}))
+        .await;
+    import(&sheet, "= 0/1/1/0\n=A units 8").await;
+    import(&sheet, "= 0/0/2/0").await;
+    shop.sell("8 A").await;
+    shop.sell("8 B").await;
+    import(
+        &sheet,
+        "= 0/0/0/2\n! counted or imported since\n=A units null\n=B units null",
+    )
+    .await;
+    import(&export_and_enter_8().await, "= 0/2/0/0\n=A units 8").await;
 }
 
 async fn an_export_has_the_quantity_again_when_the_other_location_is_deleted(shop: Shop) {

@@ -662,10 +662,15 @@ async fn an_exported_sheet_changes_nothing_and_an_old_row_is_rejected(shop: Shop
             .read_text()
             .await
     };
+    let without_time = |file: &str| {
+        let (_, rest) = file.split_once(",EUR,3,,'").unwrap();
+        let (exported_at, _) = rest.split_once(',').unwrap();
+        file.replace(exported_at, "TIME")
+    };
     let file = export(&shop.key).await;
     assert!(
         file.contains(",'00123,'=1+1,active,")
-            && file.contains(",EUR,3,,yes,")
+            && without_time(&file).contains(",EUR,3,,'TIME,yes,")
             && file.contains("private:margin"),
         "{file}"
     );
@@ -673,7 +678,7 @@ async fn an_exported_sheet_changes_nothing_and_an_old_row_is_rejected(shop: Shop
         let report = shop.import(query, &file).await;
         assert!(report.contains(r#""unchanged":2,"failed":0"#), "{report}");
     }
-    assert_eq!(export(&shop.key).await, file);
+    assert_eq!(without_time(&export(&shop.key).await), without_time(&file));
     let public = export(&shop.world.key(&[Scope::CatalogRead]).await).await;
     assert!(
         ["private:", "quantity", "draft"]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use serde_json::Value;
 use stanchion_catalog::{CatalogError, Write};
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::Tx;
 
 use super::Preview;
@@ -37,6 +37,8 @@ pub enum StatedQuantity {
         units: i64,
         /// The units on hand at the time of the export, if the row has them.
         exported: Option<i64>,
+        /// The time of the export, if the file has it. A later count makes the row outdated.
+        exported_at: Option<Timestamp>,
     },
 }
 

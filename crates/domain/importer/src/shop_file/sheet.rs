@@ -17,11 +17,11 @@ use std::io::{self, Read, Seek};
 use std::sync::Arc;
 
 use stanchion_catalog::{Catalog, CatalogError, FieldError, check_sku, is_slug};
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Timestamp, Uuid};
 
 use self::columns::PRICE;
 pub(super) use self::columns::column;
-pub use self::export::SheetColumns;
+pub use self::export::{SheetColumns, SheetStock};
 use self::product::SheetProduct;
 use self::row::SheetRow;
 use super::mapping::IGNORE;
@@ -93,6 +93,8 @@ pub struct Sheet<R> {
     table: Table<R>,
     /// The usual spelling of each header; empty if it is not one of ours.
     columns: Arc<[String]>,
+    /// The first `exported_at` in the file. It also applies to rows without one, which the merchant has added.
+    exported_at: Option<Timestamp>,
 }
 
 impl<R: Read + Seek> Sheet<R> {
@@ -134,10 +136,21 @@ impl<R: Read + Seek> Sheet<R> {
             return Err(ShopFileError::Invalid(reason.to_owned()));
         }
         let start = table.next_place();
-        while table.next_row()?.is_some() {}
+        let time_column = columns
+            .iter()
+            .position(|column| column.as_deref() == Some("exported_at"));
+        let mut exported_at = None;
+        while let Some(row) = table.next_row()? {
+            exported_at =
+                exported_at.or_else(|| cells::read(row.cells.get(time_column?)?).parse().ok());
+        }
         table.seek(start)?;
         let columns = columns.into_iter().map(Option::unwrap_or_default).collect();
-        Ok(Self { table, columns })
+        Ok(Self {
+            table,
+            columns,
+            exported_at,
+        })
     }
 
     /// Whether the file can create products, unlike a list of prices or quantities.
@@ -167,7 +180,7 @@ impl<R: Read + Seek> Sheet<R> {
             let mut product = SheetProduct::new(entries[0].product, set_stock, restores);
             for entry in entries {
                 let row = self.table.row_at(entry.place).map_err(io::Error::from)?;
-                let row = SheetRow::new(&self.columns, &row, product.last_row());
+                let row = SheetRow::new(&self.columns, &row, product.last_row(), self.exported_at);
                 if let Err(bad) = product.add(row) {
                     batcher.reject(bad).await?;
                 }

@@ -1,6 +1,5 @@
 //! Our own CSV for products with several variants.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use proptest::collection::vec;
@@ -9,7 +8,7 @@ use proptest::strategy::ValueTree as _;
 use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};
 use stanchion_catalog::Audience;
-use stanchion_importer::shop_file::SheetColumns;
+use stanchion_importer::shop_file::{SheetColumns, SheetStock};
 
 use crate::subject::Subject;
 
@@ -42,7 +41,11 @@ async fn export(subject: &Subject) -> String {
         columns.add(product);
     }
     let mut file = columns.finish();
-    file.extend(Arc::new(columns).rows(products, HashMap::new()).flatten());
+    file.extend(
+        Arc::new(columns)
+            .rows(products, SheetStock::default())
+            .flatten(),
+    );
     String::from_utf8(file).unwrap()
 }
 

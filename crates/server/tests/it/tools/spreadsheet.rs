@@ -77,6 +77,20 @@ async fn slow_a_file_that_a_spreadsheet_has_saved_alters_no_product() {
     }
 }
 
+/// Returns the first row's `exported_at`. No cell before it contains a comma.
+fn export_time(file: &[u8]) -> String {
+    let file = String::from_utf8_lossy(file).replace('"', "");
+    let mut rows = file.lines().map(|line| line.split(','));
+    let mut cells = rows
+        .next()
+        .expect("a header")
+        .zip(rows.next().expect("a row"));
+    let (_, time) = cells
+        .find(|(header, _)| *header == "exported_at")
+        .expect("the column");
+    time.to_owned()
+}
+
 async fn save_and_import(currency: &str) {
     let directory = TempDir::new().expect("a directory");
     let shop = || stanchion(directory.path());
@@ -104,6 +118,10 @@ async fn save_and_import(currency: &str) {
         assert!(has_succeeded, "{output}");
         let read = |name: &str| std::fs::read(directory.path().join(name)).expect("a file");
         assert_ne!(read("saved/products.csv"), read("products.csv"));
+        assert_eq!(
+            export_time(&read("saved/products.csv")),
+            export_time(&read("products.csv"))
+        );
 
         let (_, running) = finish(shop().args(["import", "saved/products.csv", "--json"])).await;
         let printed = running.stdout();

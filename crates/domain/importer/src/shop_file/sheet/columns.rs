@@ -13,7 +13,7 @@ pub(super) enum Part {
 }
 
 /// The columns in the order of an export, with the owner of each one that is simply a field. The [`PREFIXED`] ones follow.
-pub(super) const FIXED: [(&str, Option<Part>); 26] = [
+pub(super) const FIXED: [(&str, Option<Part>); 27] = [
     ("id", None),
     ("version", None),
     ("sku", None),
@@ -28,6 +28,7 @@ pub(super) const FIXED: [(&str, Option<Part>); 26] = [
     ("currency", None),
     ("exported_quantity", None),
     ("quantity", None),
+    ("exported_at", None),
     ("track_stock", Some(Variant)),
     ("categories", Some(Product)),
     ("slug", Some(Product)),

@@ -14,12 +14,23 @@ use super::columns::{FIXED, Field, Part};
 /// The columns that only editors get. Other exports leave out sales that are not in effect, and without the date columns, an import does
 /// not take that for their removal.
 const PRIVATE: [&str; 3] = ["sale_starts_at", "sale_ends_at", "cost"];
+/// The columns that only an export with the stock has.
+const STOCK: [&str; 3] = ["exported_quantity", "quantity", "exported_at"];
 /// Largest number of options and attributes that get a column.
 const MAX_NAMED_COLUMNS: usize = 500;
 /// Largest number of their names that an export counts.
 const MAX_NAMES: usize = 100_000;
 /// Size after which a chunk ends. Each row repeats its product's description, so the rows of one product can be hundreds of megabytes.
 const CHUNK_BYTES: usize = 256 << 10;
+
+/// The stock of some exported products.
+#[derive(Clone, Debug, Default)]
+pub struct SheetStock {
+    /// The units of each SKU whose stock one number can describe.
+    pub on_hand: HashMap<String, i64>,
+    /// The database's time just before they were read.
+    pub read_at: Option<Timestamp>,
+}
 
 /// The columns of an export.
 #[derive(Clone, Debug)]
@@ -36,7 +47,7 @@ impl SheetColumns {
         let fixed = FIXED
             .into_iter()
             .map(|(name, _)| name)
-            .filter(|name| has_quantity || !name.ends_with("quantity"))
+            .filter(|name| has_quantity || !STOCK.contains(name))
             .filter(|name| audience == Audience::Editor || !PRIVATE.contains(name));
         Self {
             audience,
@@ -87,11 +98,11 @@ impl SheetColumns {
         line(self.columns.iter())
     }
 
-    /// Returns the rows of some products in chunks. `on_hand` has the units of each SKU whose stock one number can describe.
+    /// Returns the rows of some products in chunks.
     pub fn rows(
         self: Arc<Self>,
         products: Vec<Product>,
-        on_hand: HashMap<String, i64>,
+        stock: SheetStock,
     ) -> impl Iterator<Item = Bytes> + Send {
         let audience = self.audience;
         let variants = products.into_iter().flat_map(move |product| {
@@ -101,13 +112,7 @@ impl SheetColumns {
                 .filter(move |variant| audience == Audience::Editor || variant.fields.enabled)
                 .map(move |variant| (Arc::clone(&details), variant))
         });
-        let mut rows = variants.map(move |(product, variant)| {
-            self.row(
-                &product,
-                &variant,
-                on_hand.get(&variant.fields.sku).copied(),
-            )
-        });
+        let mut rows = variants.map(move |(product, variant)| self.row(&product, &variant, &stock));
         std::iter::from_fn(move || {
             let mut chunk = rows.next()?;
             while chunk.len() < CHUNK_BYTES
@@ -120,7 +125,7 @@ impl SheetColumns {
     }
 
     /// The column `quantity` stays empty, so that an import sets only the quantities that the merchant has entered.
-    fn row(&self, product: &Value, variant: &Variant, on_hand: Option<i64>) -> Vec<u8> {
+    fn row(&self, product: &Value, variant: &Variant, stock: &SheetStock) -> Vec<u8> {
         let view = variant.view(self.audience);
         let document = json!(view);
         let currency = &view.price.currency;
@@ -138,7 +143,8 @@ impl SheetColumns {
             "sale_ends_at" => time(view.sale.and_then(|sale| sale.ends_at)),
             "cost" => amount(view.cost),
             "currency" => Some(currency.clone()),
-            "exported_quantity" => on_hand.map(|units| units.to_string()),
+            "exported_quantity" => stock.on_hand.get(&view.sku).map(i64::to_string),
+            "exported_at" => time(stock.read_at),
             _ => Field::of(column).map(|field| match field.part {
                 Part::Product => cells::protect(field.text(product)),
                 Part::Variant => cells::protect(field.text(&document)),

@@ -29,6 +29,8 @@ pub(super) struct SheetRow {
     columns: Arc<[String]>,
     /// `None` stands for an empty cell.
     cells: Vec<Option<Arc<str>>>,
+    /// The time of the export, in case the row does not have its own.
+    file_exported_at: Option<Timestamp>,
 }
 
 /// What the rows of a product are compared with.
@@ -92,7 +94,12 @@ pub(super) fn error(column: &str, message: impl Into<String>) -> FieldError {
 
 impl SheetRow {
     /// Reads the cells of our columns. Those that equal the `previous` row's share its memory, because each row repeats its product.
-    pub(super) fn new(columns: &Arc<[String]>, row: &Row, previous: Option<&Self>) -> Self {
+    pub(super) fn new(
+        columns: &Arc<[String]>,
+        row: &Row,
+        previous: Option<&Self>,
+        file_exported_at: Option<Timestamp>,
+    ) -> Self {
         let mut bytes = columns.len() * size_of::<Arc<str>>();
         let read = |(at, (column, cell)): (usize, (&String, &str))| {
             let text = (!column.is_empty()).then(|| cells::read(cell));
@@ -115,6 +122,7 @@ impl SheetRow {
             bytes,
             columns: Arc::clone(columns),
             cells,
+            file_exported_at,
         };
         row.sku = row.filled("sku").map(|sku| normalize_sku(sku.to_owned()));
         row
@@ -200,8 +208,26 @@ impl SheetRow {
         };
         let units = self.cell(errors, "quantity", integer).or(None)?;
         let exported = self.cell(errors, "exported_quantity", integer).or(None);
-        let exported = exported.filter(|_| !is_new);
-        (exported != Some(units)).then_some(StatedQuantity::OnHand { units, exported })
+        if is_new {
+            return Some(StatedQuantity::OnHand {
+                units,
+                exported: None,
+                exported_at: None,
+            });
+        }
+        if exported == Some(units) {
+            return None;
+        }
+        let time = |cell: &str| {
+            let message = "must be the time from an export, such as 2030-01-31T23:00:00Z: export the file again";
+            cell.parse::<Timestamp>().map_err(|_| message.to_owned())
+        };
+        let exported_at = self.cell(errors, "exported_at", time).or(None);
+        Some(StatedQuantity::OnHand {
+            units,
+            exported,
+            exported_at: exported_at.or(self.file_exported_at),
+        })
     }
 
     fn compare_fields<'a>(&'a self, change: &mut RowChange<'a>, base: &Base<'_>) {

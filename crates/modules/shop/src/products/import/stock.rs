@@ -178,7 +178,15 @@ impl Target {
             .iter()
             .zip(&mut results)
             .filter_map(|(stock, result)| Some((new_count(stock)?, result)));
-        let (counts, slots): (Vec<_>, Vec<_>) = counts.unzip();
+        let (mut counts, slots): (Vec<_>, Vec<_>) = counts.unzip();
+        let is_reached =
+            |count: &Count| count.on_hand == rows.get(&count.sku).map_or(0, |row| row.on_hand);
+        for count in &mut counts {
+            // A delivery may have led to the sheet's quantity already. Unless that is recorded as a count, the sheet could apply later.
+            if count.unless_counted_since.is_some() && is_reached(count) {
+                count.expected = Some(count.on_hand);
+            }
+        }
         for ((counted, count), slot) in self
             .count(&counts)
             .await?
@@ -195,6 +203,11 @@ impl Target {
                 }
                 // The same sheet was imported before.
                 Counted::Conflict(row) if row.on_hand == count.on_hand => Ok(()),
+                Counted::Refused(Refusal::CountedSince) if is_reached(count) => Ok(()),
+                Counted::Refused(Refusal::CountedSince) => {
+                    let message = "is not applied, because the stock has been counted or imported since the export: export it again";
+                    Err(invalid("/quantity", message.to_owned()))
+                }
                 Counted::Conflict(StockRow { on_hand, .. }) => {
                     Err(changed_since_export(on_hand, "export it again"))
                 }
@@ -291,10 +304,15 @@ fn new_count(stock: &StatedStock) -> Option<Count> {
             unshipped: Some((-units).max(0)),
             ..Count::default()
         },
-        StatedQuantity::OnHand { units, exported } => Count {
+        StatedQuantity::OnHand {
+            units,
+            exported,
+            exported_at,
+        } => Count {
             sku,
             on_hand: units.max(0),
             expected: exported,
+            unless_counted_since: exported_at,
             ..Count::default()
         },
     })

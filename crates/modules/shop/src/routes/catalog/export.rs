@@ -30,6 +30,7 @@ const MAX_IDS: usize = 200;
 ///
 /// With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its columns.
 /// Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
+/// The column `exported_at` keeps those values from being applied twice.
 #[utoipa::path(get, path = "/v1/catalog/export", tag = "catalog",
     params(
         ("format" = Option<String>, Query, description = "`ndjson`, the default, or `csv`", pattern = "^(ndjson|csv)$"),
