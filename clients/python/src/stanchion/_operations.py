@@ -177,6 +177,7 @@ class Operations(Transport):
         sku: list[str] | Set[str],
         quantity: list[int] | Set[int] | None = None,
         details: bool | None = None,
+        location: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.OfferList:
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
@@ -187,7 +188,14 @@ class Operations(Transport):
         return cast(
             "types.OfferList",
             self._send(
-                Route("GET", "/v1/availability", "safe", "json", query={"sku": sku, "quantity": quantity, "details": details}), options
+                Route(
+                    "GET",
+                    "/v1/availability",
+                    "safe",
+                    "json",
+                    query={"sku": sku, "quantity": quantity, "details": details, "location": location},
+                ),
+                options,
             ),
         )
 
@@ -1166,6 +1174,7 @@ class Operations(Transport):
         self,
         *,
         sku: str | None = None,
+        location: str | None = None,
         reference: str | None = None,
         state: types.ReservationState | None = None,
         short: bool | None = None,
@@ -1187,6 +1196,7 @@ class Operations(Transport):
                     "json",
                     query={
                         "sku": sku,
+                        "location": location,
                         "reference": reference,
                         "state": state,
                         "short": short,
@@ -1203,6 +1213,7 @@ class Operations(Transport):
         self,
         *,
         sku: str | None = None,
+        location: str | None = None,
         reference: str | None = None,
         state: types.ReservationState | None = None,
         short: bool | None = None,
@@ -1214,7 +1225,15 @@ class Operations(Transport):
         """Iterate over the items of all pages of `list_reservations`."""
         while True:
             page = self.list_reservations(
-                sku=sku, reference=reference, state=state, short=short, imported=imported, limit=limit, cursor=cursor, **options
+                sku=sku,
+                location=location,
+                reference=reference,
+                state=state,
+                short=short,
+                imported=imported,
+                limit=limit,
+                cursor=cursor,
+                **options,
             )
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
@@ -1301,6 +1320,36 @@ class Operations(Transport):
             ),
         )
 
+    def expire_reservation(
+        self,
+        id: str,
+        body: types.ExpiryInput | None = None,
+        *,
+        idempotency_key: str | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.Reservation:
+        """Give up a cart (`POST /v1/reservations/{id}/expire`).
+
+        Lets a held cart expire now, so that its units go back on sale. A payment can still confirm it while they are available. In
+        any other state, the reservation is returned unchanged, so this never cancels an order, and repeating it is safe. With
+        `If-Match`, a held cart expires only if it has not changed since you read it."""
+        return cast(
+            "types.Reservation",
+            self._send(
+                Route(
+                    "POST",
+                    f"/v1/reservations/{segment(id)}/expire",
+                    "keyed",
+                    "json",
+                    body=body,
+                    idempotency_key=idempotency_key,
+                    if_match=if_match,
+                ),
+                options,
+            ),
+        )
+
     def fulfill_reservation(
         self,
         id: str,
@@ -1337,9 +1386,10 @@ class Operations(Transport):
     ) -> types.Reservation:
         """Release a reservation (`POST /v1/reservations/{id}/release`).
 
-        Gives up a cart, or cancels the unshipped units of an order. It cannot be confirmed afterwards. Repeating the request is
-        safe. A fulfilled reservation returns 409. With `If-Match`, nothing is released if the reservation has changed since you read
-        it, so the `ETag` of a cart cannot cancel the order that it has become."""
+        Ends a cart for good, or cancels the unshipped units of an order. It cannot be confirmed afterwards, so use this for a
+        refund, and `/expire` for an abandoned checkout. Repeating the request is safe. A fulfilled reservation returns 409. With
+        `If-Match`, nothing is released if the reservation has changed since you read it, so the `ETag` of a cart cannot cancel the
+        order that it has become."""
         return cast(
             "types.Reservation",
             self._send(
@@ -1369,6 +1419,36 @@ class Operations(Transport):
                 Route(
                     "POST",
                     f"/v1/reservations/{segment(id)}/returns",
+                    "keyed",
+                    "json",
+                    body=cart(body),
+                    idempotency_key=idempotency_key,
+                    if_match=if_match,
+                ),
+                options,
+            ),
+        )
+
+    def unfulfill_reservation(
+        self,
+        id: str,
+        body: types.UnfulfillmentInput | None = None,
+        *,
+        idempotency_key: str | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.Reservation:
+        """Take back a shipment (`POST /v1/reservations/{id}/unfulfill`).
+
+        Corrects shipments that never happened, the latest first. Their units are confirmed again, so none becomes available. They
+        return to `on_hand` too, unless a count has found them in the meantime, in which case the SKU may be short. A released order
+        returns 409. Each correction needs an `Idempotency-Key` of its own."""
+        return cast(
+            "types.Reservation",
+            self._send(
+                Route(
+                    "POST",
+                    f"/v1/reservations/{segment(id)}/unfulfill",
                     "keyed",
                     "json",
                     body=cart(body),
@@ -1648,13 +1728,13 @@ class Operations(Transport):
         )
 
     def get_stock_settings(self, **options: Unpack[RequestOptions]) -> types.StockSettings:
-        """Get the default low-stock threshold (`GET /v1/stock-settings`)."""
+        """Get the default low-stock threshold and safety stock (`GET /v1/stock-settings`)."""
         return cast("types.StockSettings", self._send(Route("GET", "/v1/stock-settings", "safe", "json"), options))
 
     def put_stock_settings(self, body: types.StockSettings, **options: Unpack[RequestOptions]) -> types.StockSettings:
-        """Set the default low-stock threshold (`PUT /v1/stock-settings`).
+        """Set the default low-stock threshold and safety stock (`PUT /v1/stock-settings`).
 
-        The threshold applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the
+        Each value applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the
         response has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability
         changes."""
         return cast("types.StockSettings", self._send(Route("PUT", "/v1/stock-settings", "never", "json", body=body), options))
@@ -1668,7 +1748,7 @@ class Operations(Transport):
     def update_stock(
         self, sku: str, body: types.StockPatch, *, if_match: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.Stock:
-        """Update a SKU's low-stock threshold or backorder limit (`PATCH /v1/stock/{sku}`).
+        """Update a SKU's stock settings (`PATCH /v1/stock/{sku}`).
 
         You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders
         stay, and the SKU is short if they exceed the new limit."""
@@ -2148,6 +2228,7 @@ class AsyncOperations(AsyncTransport):
         sku: list[str] | Set[str],
         quantity: list[int] | Set[int] | None = None,
         details: bool | None = None,
+        location: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.OfferList:
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
@@ -2158,7 +2239,14 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.OfferList",
             await self._send(
-                Route("GET", "/v1/availability", "safe", "json", query={"sku": sku, "quantity": quantity, "details": details}), options
+                Route(
+                    "GET",
+                    "/v1/availability",
+                    "safe",
+                    "json",
+                    query={"sku": sku, "quantity": quantity, "details": details, "location": location},
+                ),
+                options,
             ),
         )
 
@@ -3175,6 +3263,7 @@ class AsyncOperations(AsyncTransport):
         self,
         *,
         sku: str | None = None,
+        location: str | None = None,
         reference: str | None = None,
         state: types.ReservationState | None = None,
         short: bool | None = None,
@@ -3196,6 +3285,7 @@ class AsyncOperations(AsyncTransport):
                     "json",
                     query={
                         "sku": sku,
+                        "location": location,
                         "reference": reference,
                         "state": state,
                         "short": short,
@@ -3212,6 +3302,7 @@ class AsyncOperations(AsyncTransport):
         self,
         *,
         sku: str | None = None,
+        location: str | None = None,
         reference: str | None = None,
         state: types.ReservationState | None = None,
         short: bool | None = None,
@@ -3223,7 +3314,15 @@ class AsyncOperations(AsyncTransport):
         """Iterate over the items of all pages of `list_reservations`."""
         while True:
             page = await self.list_reservations(
-                sku=sku, reference=reference, state=state, short=short, imported=imported, limit=limit, cursor=cursor, **options
+                sku=sku,
+                location=location,
+                reference=reference,
+                state=state,
+                short=short,
+                imported=imported,
+                limit=limit,
+                cursor=cursor,
+                **options,
             )
             for item in page["items"]:
                 yield item
@@ -3311,6 +3410,36 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
+    async def expire_reservation(
+        self,
+        id: str,
+        body: types.ExpiryInput | None = None,
+        *,
+        idempotency_key: str | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.Reservation:
+        """Give up a cart (`POST /v1/reservations/{id}/expire`).
+
+        Lets a held cart expire now, so that its units go back on sale. A payment can still confirm it while they are available. In
+        any other state, the reservation is returned unchanged, so this never cancels an order, and repeating it is safe. With
+        `If-Match`, a held cart expires only if it has not changed since you read it."""
+        return cast(
+            "types.Reservation",
+            await self._send(
+                Route(
+                    "POST",
+                    f"/v1/reservations/{segment(id)}/expire",
+                    "keyed",
+                    "json",
+                    body=body,
+                    idempotency_key=idempotency_key,
+                    if_match=if_match,
+                ),
+                options,
+            ),
+        )
+
     async def fulfill_reservation(
         self,
         id: str,
@@ -3347,9 +3476,10 @@ class AsyncOperations(AsyncTransport):
     ) -> types.Reservation:
         """Release a reservation (`POST /v1/reservations/{id}/release`).
 
-        Gives up a cart, or cancels the unshipped units of an order. It cannot be confirmed afterwards. Repeating the request is
-        safe. A fulfilled reservation returns 409. With `If-Match`, nothing is released if the reservation has changed since you read
-        it, so the `ETag` of a cart cannot cancel the order that it has become."""
+        Ends a cart for good, or cancels the unshipped units of an order. It cannot be confirmed afterwards, so use this for a
+        refund, and `/expire` for an abandoned checkout. Repeating the request is safe. A fulfilled reservation returns 409. With
+        `If-Match`, nothing is released if the reservation has changed since you read it, so the `ETag` of a cart cannot cancel the
+        order that it has become."""
         return cast(
             "types.Reservation",
             await self._send(
@@ -3379,6 +3509,36 @@ class AsyncOperations(AsyncTransport):
                 Route(
                     "POST",
                     f"/v1/reservations/{segment(id)}/returns",
+                    "keyed",
+                    "json",
+                    body=cart(body),
+                    idempotency_key=idempotency_key,
+                    if_match=if_match,
+                ),
+                options,
+            ),
+        )
+
+    async def unfulfill_reservation(
+        self,
+        id: str,
+        body: types.UnfulfillmentInput | None = None,
+        *,
+        idempotency_key: str | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.Reservation:
+        """Take back a shipment (`POST /v1/reservations/{id}/unfulfill`).
+
+        Corrects shipments that never happened, the latest first. Their units are confirmed again, so none becomes available. They
+        return to `on_hand` too, unless a count has found them in the meantime, in which case the SKU may be short. A released order
+        returns 409. Each correction needs an `Idempotency-Key` of its own."""
+        return cast(
+            "types.Reservation",
+            await self._send(
+                Route(
+                    "POST",
+                    f"/v1/reservations/{segment(id)}/unfulfill",
                     "keyed",
                     "json",
                     body=cart(body),
@@ -3662,13 +3822,13 @@ class AsyncOperations(AsyncTransport):
         )
 
     async def get_stock_settings(self, **options: Unpack[RequestOptions]) -> types.StockSettings:
-        """Get the default low-stock threshold (`GET /v1/stock-settings`)."""
+        """Get the default low-stock threshold and safety stock (`GET /v1/stock-settings`)."""
         return cast("types.StockSettings", await self._send(Route("GET", "/v1/stock-settings", "safe", "json"), options))
 
     async def put_stock_settings(self, body: types.StockSettings, **options: Unpack[RequestOptions]) -> types.StockSettings:
-        """Set the default low-stock threshold (`PUT /v1/stock-settings`).
+        """Set the default low-stock threshold and safety stock (`PUT /v1/stock-settings`).
 
-        The threshold applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the
+        Each value applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the
         response has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability
         changes."""
         return cast("types.StockSettings", await self._send(Route("PUT", "/v1/stock-settings", "never", "json", body=body), options))
@@ -3682,7 +3842,7 @@ class AsyncOperations(AsyncTransport):
     async def update_stock(
         self, sku: str, body: types.StockPatch, *, if_match: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.Stock:
-        """Update a SKU's low-stock threshold or backorder limit (`PATCH /v1/stock/{sku}`).
+        """Update a SKU's stock settings (`PATCH /v1/stock/{sku}`).
 
         You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders
         stay, and the SKU is short if they exceed the new limit."""

@@ -134,6 +134,11 @@ class AdjustmentInput(TypedDict):
     """
     Human-readable reason for the change.
     """
+    occurred_at: NotRequired[str | None]
+    """
+    Time at which the units arrived or left; by default now. It must not be in the future. A location that was counted at or after this
+    time keeps its `on_hand`, because the count has already seen the change.
+    """
 
 
 class AlertInput(TypedDict):
@@ -240,7 +245,8 @@ Properties of a product or a variant, sorted by name. A value is a string, a num
 
 Availability: TypeAlias = Literal["sold_out", "backorder", "low", "in_stock"]
 """
-Stock level of a SKU as shoppers see it, without counts. The values are ordered from worst to best.
+Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as available. The values
+are ordered from worst to best.
 """
 
 
@@ -959,6 +965,7 @@ EventType: TypeAlias = Literal[
     "stock.backorder",
     "stock.out",
     "stock.short",
+    "quantity.changed",
     "image.ready",
     "image.failed",
     "image.deleted",
@@ -1021,6 +1028,12 @@ class ExemplarSpan(TypedDict):
     error: NotRequired[str | None]
     """
     Message or status of a span with an error, without secrets; otherwise `null`.
+    """
+
+
+class ExpiryInput(TypedDict):
+    """
+    An empty object.
     """
 
 
@@ -1882,6 +1895,10 @@ class Location(TypedDict):
     """
     Whether its units are for sale. Otherwise it holds damaged, quarantined or incoming units, which count in no total.
     """
+    public: NotRequired[bool]
+    """
+    Whether shoppers may ask what is available here. It is omitted while it is `false`.
+    """
 
 
 class LocationInput(TypedDict):
@@ -1905,6 +1922,11 @@ class LocationInput(TypedDict):
     """
     `false` for a location that holds damaged, quarantined or incoming units. It can change only while the location is empty. Without
     it, a new location is sellable, and an existing one stays as it is.
+    """
+    public: NotRequired[bool | None]
+    """
+    Whether shoppers may ask `/v1/availability` about this location. Without it, a new location is not public, and an existing one stays
+    as it is.
     """
 
 
@@ -2665,6 +2687,10 @@ class ReservationInput(TypedDict):
     """
     A name by which the reservation can be found, such as the id of a cart or an order. It need not be unique.
     """
+    use_safety_stock: NotRequired[bool]
+    """
+    Whether the cart may take the safety stock. Set it for a sale that has already happened, such as at a till or on a marketplace.
+    """
 
 
 ReservationPatchLines: TypeAlias = list[Line]
@@ -2703,6 +2729,11 @@ class ReturnInput(TypedDict):
     restock: NotRequired[bool | None]
     """
     `false` if the units go to no location, for example because they are thrown away.
+    """
+    occurred_at: NotRequired[str | None]
+    """
+    Time at which the units came back; by default now. It must not be in the future. A location that was counted at or after this
+    time keeps its `on_hand`, because the count has already seen the change.
     """
 
 
@@ -3033,6 +3064,19 @@ class StockPatch(TypedDict):
     """
     Number of units that may be promised beyond the stock; 0 allows no backorders. So does `null`, but an import may then allow them.
     """
+    preorder: NotRequired[bool]
+    """
+    Whether `backorder_limit` is a one-time allotment, which falls as units arrive. Otherwise each delivery makes room for new backorders.
+    """
+    restock_expected_at: NotRequired[str | None]
+    """
+    When you expect the next delivery. Until then, shoppers see it while the SKU is on backorder. `null` removes it.
+    """
+    safety_stock: NotRequired[int | None]
+    """
+    Number of available units that new carts cannot take. It does not apply while `backorder_limit` is above 0. With `null`, the SKU
+    follows `/v1/stock-settings` again.
+    """
 
 
 class StockSettings(TypedDict):
@@ -3044,9 +3088,13 @@ class StockSettings(TypedDict):
     """
     The low-stock threshold of SKUs that have none of their own. It is 0 at first.
     """
+    safety_stock: NotRequired[int]
+    """
+    The safety stock of SKUs that have none of their own. Responses omit it while it is 0, and a request without it keeps it.
+    """
     applying: NotRequired[bool]
     """
-    Whether some SKUs may still have the previous threshold. It is ignored in requests.
+    Whether some SKUs may still have the previous values. It is ignored in requests.
     """
 
 
@@ -3112,7 +3160,16 @@ class Synonyms(TypedDict):
     """
 
 
-Topic: TypeAlias = Literal["product", "stock", "image", "job", "reservation", "category", "shortage"]
+Topic: TypeAlias = Literal[
+    "product",
+    "stock",
+    "image",
+    "job",
+    "reservation",
+    "category",
+    "shortage",
+    "quantity",
+]
 """
 Kind of the changed resource.
 """
@@ -3125,8 +3182,12 @@ TransferInput = TypedDict(
         "to": str,
         "quantity": int,
         "reason": NotRequired[str | None],
+        "occurred_at": NotRequired[str | None],
     },
 )
+
+
+UnfulfillmentInputLines: TypeAlias = list[Line]
 
 
 UniqueScope: TypeAlias = Literal["unstarted", "unfinished", "unfinished_or_dead", "remembered"]
@@ -3440,7 +3501,22 @@ class StockWebhookEventData(TypedDict):
     """
     product_id: NotRequired[str]
     """
-    For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+    """
+
+
+class QuantityWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    product_id: NotRequired[str]
+    """
+    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
     """
 
 
@@ -3568,6 +3644,23 @@ class StockWebhookEvent(TypedDict):
     data: StockWebhookEventData
 
 
+class QuantityWebhookEvent(TypedDict):
+    type: Literal["quantity.changed"]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: QuantityWebhookEventData
+
+
 class ImageWebhookEvent(TypedDict):
     type: Literal["image.ready", "image.failed", "image.deleted"]
     specversion: str
@@ -3646,6 +3739,7 @@ WebhookEvent: TypeAlias = (
     | ProductWebhookEvent
     | CategoryWebhookEvent
     | StockWebhookEvent
+    | QuantityWebhookEvent
     | ImageWebhookEvent
     | ReservationWebhookEvent
     | JobWebhookEvent
@@ -3668,6 +3762,7 @@ EventPattern: TypeAlias = Literal[
     "stock.backorder",
     "stock.out",
     "stock.short",
+    "quantity.changed",
     "image.ready",
     "image.failed",
     "image.deleted",
@@ -3681,6 +3776,7 @@ EventPattern: TypeAlias = Literal[
     "product.*",
     "category.*",
     "stock.*",
+    "quantity.*",
     "image.*",
     "reservation.*",
     "job.*",
@@ -3733,7 +3829,7 @@ class StockFeedChange(TypedDict):
     kind: ChangeKind
     product_id: NotRequired[str]
     """
-    For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
     """
 
 
@@ -3822,7 +3918,28 @@ class ShortageFeedChange(TypedDict):
     kind: ChangeKind
     product_id: NotRequired[str]
     """
-    For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+    """
+
+
+class QuantityFeedChange(TypedDict):
+    topic: Literal["quantity"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+    product_id: NotRequired[str]
+    """
+    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
     """
 
 
@@ -3908,7 +4025,14 @@ class CatalogChange(ChangeSubject):
 
 
 Change: TypeAlias = (
-    ProductFeedChange | StockFeedChange | ImageFeedChange | JobFeedChange | ReservationFeedChange | CategoryFeedChange | ShortageFeedChange
+    ProductFeedChange
+    | StockFeedChange
+    | ImageFeedChange
+    | JobFeedChange
+    | ReservationFeedChange
+    | CategoryFeedChange
+    | ShortageFeedChange
+    | QuantityFeedChange
 )
 """
 Change of a resource.
@@ -4719,6 +4843,15 @@ class Movement(TypedDict):
     """
     Time of the movement, by the database's clock.
     """
+    occurred_at: NotRequired[str]
+    """
+    Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+    """
+    unapplied_delta: NotRequired[int]
+    """
+    The reported change minus `on_hand_delta`, if they differ: a count had already seen the units move, or `on_hand` stopped at 0. A
+    movement that makes up for such a stop has the opposite of its `on_hand_delta`.
+    """
 
 
 class MovementPage(TypedDict):
@@ -5182,12 +5315,17 @@ class ReservationPage(TypedDict):
 
     items: list[Reservation]
     """
-    Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` and no `sku` the latest
-    expiry. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists the newest first.
+    Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` the latest expiry, unless
+    `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists
+    the newest first.
     """
     next_cursor: NotRequired[str | None]
     """
     Value of `cursor` for the next page with the same filters; `null` on the last page.
+    """
+    unmatched_filters: NotRequired[list[UnmatchedFilter]]
+    """
+    The filter `location`, if no location has that code. The page is then empty. Otherwise this field is omitted.
     """
 
 
@@ -5208,6 +5346,10 @@ class ReservationPatch(TypedDict):
     ttl_seconds: NotRequired[int | None]
     """
     New lifetime of a held reservation, starting now. A reservation expires no later than 7 days after it was created.
+    """
+    use_safety_stock: NotRequired[bool]
+    """
+    Whether the units that this request adds may come from the safety stock. The reservation does not remember it.
     """
 
 
@@ -5495,6 +5637,11 @@ class Stock(TypedDict):
     `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the number of bundles that can be made from
     the available units of its tracked components.
     """
+    offerable: NotRequired[int | None]
+    """
+    The quantity to offer on another sales channel: the most that a new cart could hold, with backorders and without the safety stock. It
+    is 0 if the variant is not for sale, and otherwise `null` if its stock is not tracked. Only in responses to `GET`.
+    """
     backordered: int
     """
     The part of `reserved` that has no location yet. These units get one when they ship.
@@ -5510,6 +5657,22 @@ class Stock(TypedDict):
     backorder_limit: int
     """
     Number of units that may be promised beyond the stock.
+    """
+    preorder: NotRequired[bool]
+    """
+    Whether `backorder_limit` falls as units arrive; omitted while it is `false`.
+    """
+    restock_expected_at: NotRequired[str]
+    """
+    When the next delivery is expected; omitted until it is set.
+    """
+    safety_stock: NotRequired[int]
+    """
+    Number of available units that new carts cannot take, unless the SKU takes backorders; omitted until the SKU or the shop has one.
+    """
+    has_own_safety_stock: NotRequired[bool]
+    """
+    Whether `safety_stock` was set for this SKU; omitted while the SKU follows `/v1/stock-settings`.
     """
     locations: list[LocationLevel]
     """
@@ -5592,6 +5755,17 @@ class Suggestion(TypedDict):
     command: str
     """
     Shell command that starts the mitigation.
+    """
+
+
+class UnfulfillmentInput(TypedDict):
+    """
+    Units that were marked as shipped by mistake.
+    """
+
+    lines: NotRequired[UnfulfillmentInputLines]
+    """
+    The units to take back. Omit the field for all that are shipped and not returned.
     """
 
 
@@ -5788,7 +5962,7 @@ class WebhookInput(TypedDict):
     """
     types: list[EventPattern]
     """
-    Event types, or patterns such as `product.*`. `feed.gap` is always sent.
+    Event types, or patterns such as `product.*`. `*` omits `quantity.changed`, and `feed.gap` is always sent.
     """
     window: NotRequired[int | None]
     """
@@ -6057,6 +6231,11 @@ class FulfillmentInput(TypedDict):
     """
     Code of the location that ships them. By default, units leave from where they are allocated. Backordered units, and those of `lines`
     that are missing from their shelf, leave from the first locations that have free units.
+    """
+    occurred_at: NotRequired[str | None]
+    """
+    Time at which the parcel left; by default now. It must not be in the future. A location that was counted at or after this
+    time keeps its `on_hand`, because the count has already seen the change.
     """
 
 
@@ -6489,6 +6668,10 @@ class Offer(TypedDict):
     With `details=true`, in place of `lowest_prior_price` for a variant that is new or was hidden for a week or more.
     """
     availability: Availability
+    restock_expected_at: NotRequired[str]
+    """
+    When the variant should be in stock again; only while it is on backorder, and the merchant's date has not passed.
+    """
     can_order: NotRequired[bool]
     """
     With `quantity`: whether a new cart could reserve that many now, including backorders.

@@ -165,7 +165,7 @@ export class Operations extends Transport {
    */
   getAvailability(options: RequestOptions & Query<"get_availability">): Promise<schema.OfferList> {
     return this.send(
-      { method: "GET", path: `/v1/availability`, retry: "safe", returns: "json", options: ["sku", "quantity", "details"] },
+      { method: "GET", path: `/v1/availability`, retry: "safe", returns: "json", options: ["sku", "quantity", "details", "location"] },
       options,
     );
   }
@@ -1129,7 +1129,7 @@ export class Operations extends Transport {
         path: `/v1/reservations`,
         retry: "safe",
         returns: "json",
-        options: ["sku", "reference", "state", "short", "imported", "limit", "cursor"],
+        options: ["sku", "location", "reference", "state", "short", "imported", "limit", "cursor"],
       },
       options,
     );
@@ -1206,6 +1206,24 @@ export class Operations extends Transport {
   }
 
   /**
+   * Give up a cart (`POST /v1/reservations/{id}/expire`).
+   *
+   * Lets a held cart expire now, so that its units go back on sale. A payment can still confirm it while they are available. In any
+   * other state, the reservation is returned unchanged, so this never cancels an order, and repeating it is safe. With `If-Match`, a
+   * held cart expires only if it has not changed since you read it.
+   */
+  expireReservation(
+    id: string,
+    body?: schema.ExpiryInput,
+    options?: RequestOptions & Idempotent & Partial<Conditional>,
+  ): Promise<schema.Reservation> {
+    return this.send(
+      { method: "POST", path: `/v1/reservations/${segment(id)}/expire`, retry: "keyed", returns: "json", body, options: ["ifMatch"] },
+      options,
+    );
+  }
+
+  /**
    * Fulfill a reservation (`POST /v1/reservations/{id}/fulfill`).
    *
    * Records a shipment, which lowers `on_hand` and `confirmed` together. The reservation stays `confirmed` until all its units have
@@ -1234,9 +1252,9 @@ export class Operations extends Transport {
   /**
    * Release a reservation (`POST /v1/reservations/{id}/release`).
    *
-   * Gives up a cart, or cancels the unshipped units of an order. It cannot be confirmed afterwards. Repeating the request is safe. A
-   * fulfilled reservation returns 409. With `If-Match`, nothing is released if the reservation has changed since you read it, so the
-   * `ETag` of a cart cannot cancel the order that it has become.
+   * Ends a cart for good, or cancels the unshipped units of an order. It cannot be confirmed afterwards, so use this for a refund, and
+   * `/expire` for an abandoned checkout. Repeating the request is safe. A fulfilled reservation returns 409. With `If-Match`, nothing
+   * is released if the reservation has changed since you read it, so the `ETag` of a cart cannot cancel the order that it has become.
    */
   releaseReservation(id: string, options?: RequestOptions & Idempotent & Partial<Conditional>): Promise<schema.Reservation> {
     return this.send(
@@ -1260,6 +1278,31 @@ export class Operations extends Transport {
       {
         method: "POST",
         path: `/v1/reservations/${segment(id)}/returns`,
+        retry: "keyed",
+        returns: "json",
+        body: cart(body),
+        options: ["ifMatch"],
+      },
+      options,
+    );
+  }
+
+  /**
+   * Take back a shipment (`POST /v1/reservations/{id}/unfulfill`).
+   *
+   * Corrects shipments that never happened, the latest first. Their units are confirmed again, so none becomes available. They return
+   * to `on_hand` too, unless a count has found them in the meantime, in which case the SKU may be short. A released order returns 409.
+   * Each correction needs an `Idempotency-Key` of its own.
+   */
+  unfulfillReservation(
+    id: string,
+    body?: schema.UnfulfillmentInput,
+    options?: RequestOptions & Idempotent & Partial<Conditional>,
+  ): Promise<schema.Reservation> {
+    return this.send(
+      {
+        method: "POST",
+        path: `/v1/reservations/${segment(id)}/unfulfill`,
         retry: "keyed",
         returns: "json",
         body: cart(body),
@@ -1473,17 +1516,17 @@ export class Operations extends Transport {
   }
 
   /**
-   * Get the default low-stock threshold (`GET /v1/stock-settings`).
+   * Get the default low-stock threshold and safety stock (`GET /v1/stock-settings`).
    */
   getStockSettings(options?: RequestOptions): Promise<schema.StockSettings> {
     return this.send({ method: "GET", path: `/v1/stock-settings`, retry: "safe", returns: "json" }, options);
   }
 
   /**
-   * Set the default low-stock threshold (`PUT /v1/stock-settings`).
+   * Set the default low-stock threshold and safety stock (`PUT /v1/stock-settings`).
    *
-   * The threshold applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the
-   * response has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability changes.
+   * Each value applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the response
+   * has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability changes.
    */
   putStockSettings(body: schema.StockSettings, options?: RequestOptions): Promise<schema.StockSettings> {
     return this.send({ method: "PUT", path: `/v1/stock-settings`, retry: "never", returns: "json", body }, options);
@@ -1499,7 +1542,7 @@ export class Operations extends Transport {
   }
 
   /**
-   * Update a SKU's low-stock threshold or backorder limit (`PATCH /v1/stock/{sku}`).
+   * Update a SKU's stock settings (`PATCH /v1/stock/{sku}`).
    *
    * You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders stay,
    * and the SKU is short if they exceed the new limit.

@@ -1607,6 +1607,28 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/reservations/{id}/expire": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Give up a cart
+         * @description Lets a held cart expire now, so that its units go back on sale. A payment can still confirm it while they are available. In any other
+         *     state, the reservation is returned unchanged, so this never cancels an order, and repeating it is safe. With `If-Match`, a held cart
+         *     expires only if it has not changed since you read it.
+         */
+        post: operations["expire_reservation"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/reservations/{id}/fulfill": {
         parameters: {
             query?: never;
@@ -1640,9 +1662,9 @@ export interface paths {
         put?: never;
         /**
          * Release a reservation
-         * @description Gives up a cart, or cancels the unshipped units of an order. It cannot be confirmed afterwards. Repeating the request is safe. A fulfilled
-         *     reservation returns 409. With `If-Match`, nothing is released if the reservation has changed since you read it, so the `ETag` of a cart
-         *     cannot cancel the order that it has become.
+         * @description Ends a cart for good, or cancels the unshipped units of an order. It cannot be confirmed afterwards, so use this for a refund, and
+         *     `/expire` for an abandoned checkout. Repeating the request is safe. A fulfilled reservation returns 409. With `If-Match`, nothing is
+         *     released if the reservation has changed since you read it, so the `ETag` of a cart cannot cancel the order that it has become.
          */
         post: operations["release_reservation"];
         delete?: never;
@@ -1666,6 +1688,28 @@ export interface paths {
          *     and changes nothing.
          */
         post: operations["return_reservation"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/reservations/{id}/unfulfill": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Take back a shipment
+         * @description Corrects shipments that never happened, the latest first. Their units are confirmed again, so none becomes available. They return to
+         *     `on_hand` too, unless a count has found them in the meantime, in which case the SKU may be short. A released order returns 409. Each
+         *     correction needs an `Idempotency-Key` of its own.
+         */
+        post: operations["unfulfill_reservation"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1930,11 +1974,11 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Get the default low-stock threshold */
+        /** Get the default low-stock threshold and safety stock */
         get: operations["get_stock_settings"];
         /**
-         * Set the default low-stock threshold
-         * @description The threshold applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the response
+         * Set the default low-stock threshold and safety stock
+         * @description Each value applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the response
          *     has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability changes.
          */
         put: operations["put_stock_settings"];
@@ -1963,7 +2007,7 @@ export interface paths {
         options?: never;
         head?: never;
         /**
-         * Update a SKU's low-stock threshold or backorder limit
+         * Update a SKU's stock settings
          * @description You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders stay, and the
          *     SKU is short if they exceed the new limit.
          */
@@ -2576,6 +2620,12 @@ export interface components {
              * @example delivery 4711
              */
             reason?: string | null;
+            /**
+             * Format: date-time
+             * @description Time at which the units arrived or left; by default now. It must not be in the future. A location that was counted at or after this
+             *     time keeps its `on_hand`, because the count has already seen the change.
+             */
+            occurred_at?: string | null;
         };
         /** @description An alert. */
         AlertInput: {
@@ -2649,7 +2699,8 @@ export interface components {
             [key: string]: unknown;
         };
         /**
-         * @description Stock level of a SKU as shoppers see it, without counts. The values are ordered from worst to best.
+         * @description Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as available. The values
+         *     are ordered from worst to best.
          * @enum {string}
          */
         Availability: "sold_out" | "backorder" | "low" | "in_stock";
@@ -2850,7 +2901,7 @@ export interface components {
          */
         CauseKind: "queueing" | "traffic-drop" | "stalled-consumer" | "client-errors" | "errors" | "slowdown" | "failed-calls" | "related-change" | "repeated-calls" | "slow-dependency" | "pool-exhaustion" | "slow-statement" | "queue-backlog" | "lock-pile-up" | "cold-cache" | "network-delay" | "io-saturation" | "cpu-load" | "garbage-collection" | "memory-pressure" | "log-storm" | "poison-jobs" | "traffic-surge" | "expensive-feature" | "greedy-client" | "hot-sku" | "database-down";
         /** @description Change of a resource. */
-        Change: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"];
+        Change: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"] | components["schemas"]["QuantityFeedChange"];
         /**
          * @description Kind of a change.
          * @enum {string}
@@ -3409,7 +3460,7 @@ export interface components {
             since: string;
         };
         /** @enum {string} */
-        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
+        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
         /** @description An observation. */
         Evidence: {
             /** @description Values before and after the onset. */
@@ -3457,6 +3508,8 @@ export interface components {
             /** @description Message or status of a span with an error, without secrets; otherwise `null`. */
             error?: string | null;
         };
+        /** @description An empty object. */
+        ExpiryInput: Record<string, unknown>;
         /** @description An attribute's values among the matches. The filter on this attribute is ignored, so that a shopper can select more values. */
         Facet: {
             /** @description Name of the attribute or option, or `category`. */
@@ -3662,6 +3715,12 @@ export interface components {
              * @example berlin
              */
             location?: string | null;
+            /**
+             * Format: date-time
+             * @description Time at which the parcel left; by default now. It must not be in the future. A location that was counted at or after this
+             *     time keeps its `on_hand`, because the count has already seen the change.
+             */
+            occurred_at?: string | null;
         };
         FulfillmentInputLines: components["schemas"]["Line"][];
         /**
@@ -4707,6 +4766,8 @@ export interface components {
             priority: number;
             /** @description Whether its units are for sale. Otherwise it holds damaged, quarantined or incoming units, which count in no total. */
             sellable: boolean;
+            /** @description Whether shoppers may ask what is available here. It is omitted while it is `false`. */
+            public?: boolean;
         };
         /** @description The fields of a location that clients set. */
         LocationInput: {
@@ -4727,6 +4788,11 @@ export interface components {
              *     it, a new location is sellable, and an existing one stays as it is.
              */
             sellable?: boolean | null;
+            /**
+             * @description Whether shoppers may ask `/v1/availability` about this location. Without it, a new location is not public, and an existing one stays
+             *     as it is.
+             */
+            public?: boolean | null;
         };
         /** @description The units of a SKU at one location. */
         LocationLevel: {
@@ -4871,6 +4937,17 @@ export interface components {
              * @description Time of the movement, by the database's clock.
              */
             at: string;
+            /**
+             * Format: date-time
+             * @description Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+             */
+            occurred_at?: string;
+            /**
+             * Format: int64
+             * @description The reported change minus `on_hand_delta`, if they differ: a count had already seen the units move, or `on_hand` stopped at 0. A
+             *     movement that makes up for such a stop has the opposite of its `on_hand_delta`.
+             */
+            unapplied_delta?: number;
         };
         /**
          * @description The kinds of movements.
@@ -4916,6 +4993,11 @@ export interface components {
             /** @description With `details=true`, in place of `lowest_prior_price` for a variant that is new or was hidden for a week or more. */
             partial_prior_price?: components["schemas"]["PartialPriorPrice"];
             availability: components["schemas"]["Availability"];
+            /**
+             * Format: date-time
+             * @description When the variant should be in stock again; only while it is on backorder, and the merchant's date has not passed.
+             */
+            restock_expected_at?: string;
             /** @description With `quantity`: whether a new cart could reserve that many now, including backorders. */
             can_order?: boolean;
             /** @description The contents of a bundle, without the variants that the caller cannot read. */
@@ -5885,16 +5967,21 @@ export interface components {
              * @example cart-7
              */
             reference?: string | null;
+            /** @description Whether the cart may take the safety stock. Set it for a sale that has already happened, such as at a till or on a marketplace. */
+            use_safety_stock?: boolean;
         };
         /** @description Page of reservations. */
         ReservationPage: {
             /**
-             * @description Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` and no `sku` the latest
-             *     expiry. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists the newest first.
+             * @description Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` the latest expiry, unless
+             *     `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists
+             *     the newest first.
              */
             items: components["schemas"]["Reservation"][];
             /** @description Value of `cursor` for the next page with the same filters; `null` on the last page. */
             next_cursor?: string | null;
+            /** @description The filter `location`, if no location has that code. The page is then empty. Otherwise this field is omitted. */
+            unmatched_filters?: components["schemas"]["UnmatchedFilter"][];
         };
         /** @description Changes of a reservation. Missing fields keep their values. */
         ReservationPatch: {
@@ -5911,6 +5998,8 @@ export interface components {
              * @example 900
              */
             ttl_seconds?: number | null;
+            /** @description Whether the units that this request adds may come from the safety stock. The reservation does not remember it. */
+            use_safety_stock?: boolean;
         };
         ReservationPatchLines: components["schemas"]["Line"][];
         /**
@@ -5959,6 +6048,12 @@ export interface components {
             location?: string | null;
             /** @description `false` if the units go to no location, for example because they are thrown away. */
             restock?: boolean | null;
+            /**
+             * Format: date-time
+             * @description Time at which the units came back; by default now. It must not be in the future. A location that was counted at or after this
+             *     time keeps its `on_hand`, because the count has already seen the change.
+             */
+            occurred_at?: string | null;
         };
         /** @description Rotation of a secret. */
         RotationInput: {
@@ -6361,6 +6456,12 @@ export interface components {
             available: number;
             /**
              * Format: int64
+             * @description The quantity to offer on another sales channel: the most that a new cart could hold, with backorders and without the safety stock. It
+             *     is 0 if the variant is not for sale, and otherwise `null` if its stock is not tracked. Only in responses to `GET`.
+             */
+            offerable?: number | null;
+            /**
+             * Format: int64
              * @description The part of `reserved` that has no location yet. These units get one when they ship.
              */
             backordered: number;
@@ -6379,6 +6480,20 @@ export interface components {
              * @description Number of units that may be promised beyond the stock.
              */
             backorder_limit: number;
+            /** @description Whether `backorder_limit` falls as units arrive; omitted while it is `false`. */
+            preorder?: boolean;
+            /**
+             * Format: date-time
+             * @description When the next delivery is expected; omitted until it is set.
+             */
+            restock_expected_at?: string;
+            /**
+             * Format: int64
+             * @description Number of available units that new carts cannot take, unless the SKU takes backorders; omitted until the SKU or the shop has one.
+             */
+            safety_stock?: number;
+            /** @description Whether `safety_stock` was set for this SKU; omitted while the SKU follows `/v1/stock-settings`. */
+            has_own_safety_stock?: boolean;
             /** @description The locations at which units are on hand or promised: `default` first, then the other sellable ones by code, and then the rest. */
             locations: components["schemas"]["LocationLevel"][];
             /** @description The contents of a bundle, which has no units of its own. */
@@ -6425,6 +6540,20 @@ export interface components {
              * @example 20
              */
             backorder_limit?: number | null;
+            /** @description Whether `backorder_limit` is a one-time allotment, which falls as units arrive. Otherwise each delivery makes room for new backorders. */
+            preorder?: boolean;
+            /**
+             * Format: date-time
+             * @description When you expect the next delivery. Until then, shoppers see it while the SKU is on backorder. `null` removes it.
+             */
+            restock_expected_at?: string | null;
+            /**
+             * Format: int64
+             * @description Number of available units that new carts cannot take. It does not apply while `backorder_limit` is above 0. With `null`, the SKU
+             *     follows `/v1/stock-settings` again.
+             * @example 2
+             */
+            safety_stock?: number | null;
         };
         /** @description Settings for the stock of all SKUs. */
         StockSettings: {
@@ -6434,7 +6563,13 @@ export interface components {
              * @example 5
              */
             low_stock: number;
-            /** @description Whether some SKUs may still have the previous threshold. It is ignored in requests. */
+            /**
+             * Format: int64
+             * @description The safety stock of SKUs that have none of their own. Responses omit it while it is 0, and a request without it keeps it.
+             * @example 1
+             */
+            safety_stock?: number;
+            /** @description Whether some SKUs may still have the previous values. It is ignored in requests. */
             applying?: boolean;
         };
         /** @description A webhook that was created or updated. */
@@ -6520,7 +6655,7 @@ export interface components {
          * @description Kind of the changed resource.
          * @enum {string}
          */
-        Topic: "product" | "stock" | "image" | "job" | "reservation" | "category" | "shortage";
+        Topic: "product" | "stock" | "image" | "job" | "reservation" | "category" | "shortage" | "quantity";
         /** @description A move of units from one location to another. */
         TransferInput: {
             /**
@@ -6544,7 +6679,19 @@ export interface components {
              * @example shipment 17
              */
             reason?: string | null;
+            /**
+             * Format: date-time
+             * @description Time at which the units moved; by default now. It must not be in the future. A location that was counted at or after this
+             *     time keeps its `on_hand`, because the count has already seen the change.
+             */
+            occurred_at?: string | null;
         };
+        /** @description Units that were marked as shipped by mistake. */
+        UnfulfillmentInput: {
+            /** @description The units to take back. Omit the field for all that are shipped and not returned. */
+            lines?: components["schemas"]["UnfulfillmentInputLines"];
+        };
+        UnfulfillmentInputLines: components["schemas"]["Line"][];
         /** @description Unique key. While a job is in scope, a second job with the same queue, kind and key is not enqueued. */
         UniqueInput: {
             /**
@@ -6899,7 +7046,7 @@ export interface components {
              */
             url?: string;
             /**
-             * @description Event types, or patterns such as `product.*`. `feed.gap` is always sent.
+             * @description Event types, or patterns such as `product.*`. `*` omits `quantity.changed`, and `feed.gap` is always sent.
              * @example [
              *       "product.*",
              *       "stock.out"
@@ -7007,7 +7154,21 @@ export interface components {
             version: number;
             /**
              * Format: uuid
-             * @description For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+             */
+            product_id?: string;
+        };
+        QuantityWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: uuid
+             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
              */
             product_id?: string;
         };
@@ -7109,6 +7270,20 @@ export interface components {
             datacontenttype: string;
             data: components["schemas"]["StockWebhookEventData"];
         };
+        QuantityWebhookEvent: {
+            /** @enum {string} */
+            type: "quantity.changed";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["QuantityWebhookEventData"];
+        };
         ImageWebhookEvent: {
             /** @enum {string} */
             type: "image.ready" | "image.failed" | "image.deleted";
@@ -7166,9 +7341,9 @@ export interface components {
             data: components["schemas"]["IncidentWebhookEventData"];
         };
         /** @description A CloudEvent that names a change. A newer server can send further types. */
-        WebhookEvent: components["schemas"]["NoticeWebhookEvent"] | components["schemas"]["ProductWebhookEvent"] | components["schemas"]["CategoryWebhookEvent"] | components["schemas"]["StockWebhookEvent"] | components["schemas"]["ImageWebhookEvent"] | components["schemas"]["ReservationWebhookEvent"] | components["schemas"]["JobWebhookEvent"] | components["schemas"]["IncidentWebhookEvent"];
+        WebhookEvent: components["schemas"]["NoticeWebhookEvent"] | components["schemas"]["ProductWebhookEvent"] | components["schemas"]["CategoryWebhookEvent"] | components["schemas"]["StockWebhookEvent"] | components["schemas"]["QuantityWebhookEvent"] | components["schemas"]["ImageWebhookEvent"] | components["schemas"]["ReservationWebhookEvent"] | components["schemas"]["JobWebhookEvent"] | components["schemas"]["IncidentWebhookEvent"];
         /** @enum {string} */
-        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "stock.*" | "image.*" | "reservation.*" | "job.*" | "incident.*" | "feed.*" | "*";
+        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "stock.*" | "quantity.*" | "image.*" | "reservation.*" | "job.*" | "incident.*" | "feed.*" | "*";
         ProductFeedChange: {
             /** @enum {string} */
             topic: "product";
@@ -7211,7 +7386,7 @@ export interface components {
             kind: components["schemas"]["ChangeKind"];
             /**
              * Format: uuid
-             * @description For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
              */
             product_id?: string;
         };
@@ -7301,7 +7476,29 @@ export interface components {
             kind: components["schemas"]["ChangeKind"];
             /**
              * Format: uuid
-             * @description For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+             */
+            product_id?: string;
+        };
+        QuantityFeedChange: {
+            /** @enum {string} */
+            topic: "quantity";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
+            /**
+             * Format: uuid
+             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
              */
             product_id?: string;
         };
@@ -7392,6 +7589,7 @@ export type Evidence = components['schemas']['Evidence'];
 export type Exemplar = components['schemas']['Exemplar'];
 export type ExemplarKind = components['schemas']['ExemplarKind'];
 export type ExemplarSpan = components['schemas']['ExemplarSpan'];
+export type ExpiryInput = components['schemas']['ExpiryInput'];
 export type Facet = components['schemas']['Facet'];
 export type FacetValue = components['schemas']['FacetValue'];
 export type FailInput = components['schemas']['FailInput'];
@@ -7588,6 +7786,8 @@ export type SwitchList = components['schemas']['SwitchList'];
 export type Synonyms = components['schemas']['Synonyms'];
 export type Topic = components['schemas']['Topic'];
 export type TransferInput = components['schemas']['TransferInput'];
+export type UnfulfillmentInput = components['schemas']['UnfulfillmentInput'];
+export type UnfulfillmentInputLines = components['schemas']['UnfulfillmentInputLines'];
 export type UniqueInput = components['schemas']['UniqueInput'];
 export type UniqueScope = components['schemas']['UniqueScope'];
 export type UnmatchedFilter = components['schemas']['UnmatchedFilter'];
@@ -7612,6 +7812,7 @@ export type ImportReport = components['schemas']['ImportReport'];
 export type ProductWebhookEventData = components['schemas']['ProductWebhookEventData'];
 export type CategoryWebhookEventData = components['schemas']['CategoryWebhookEventData'];
 export type StockWebhookEventData = components['schemas']['StockWebhookEventData'];
+export type QuantityWebhookEventData = components['schemas']['QuantityWebhookEventData'];
 export type ImageWebhookEventData = components['schemas']['ImageWebhookEventData'];
 export type ReservationWebhookEventData = components['schemas']['ReservationWebhookEventData'];
 export type JobWebhookEventData = components['schemas']['JobWebhookEventData'];
@@ -7620,6 +7821,7 @@ export type NoticeWebhookEvent = components['schemas']['NoticeWebhookEvent'];
 export type ProductWebhookEvent = components['schemas']['ProductWebhookEvent'];
 export type CategoryWebhookEvent = components['schemas']['CategoryWebhookEvent'];
 export type StockWebhookEvent = components['schemas']['StockWebhookEvent'];
+export type QuantityWebhookEvent = components['schemas']['QuantityWebhookEvent'];
 export type ImageWebhookEvent = components['schemas']['ImageWebhookEvent'];
 export type ReservationWebhookEvent = components['schemas']['ReservationWebhookEvent'];
 export type JobWebhookEvent = components['schemas']['JobWebhookEvent'];
@@ -7633,6 +7835,7 @@ export type JobFeedChange = components['schemas']['JobFeedChange'];
 export type ReservationFeedChange = components['schemas']['ReservationFeedChange'];
 export type CategoryFeedChange = components['schemas']['CategoryFeedChange'];
 export type ShortageFeedChange = components['schemas']['ShortageFeedChange'];
+export type QuantityFeedChange = components['schemas']['QuantityFeedChange'];
 export type $defs = Record<string, never>;
 export interface operations {
     get_health: {
@@ -8927,6 +9130,8 @@ export interface operations {
                 quantity?: number[];
                 /** @description Whether to include each item's `image`, and its `lowest_prior_price` or `partial_prior_price` */
                 details?: boolean;
+                /** @description Code of a public location. `availability` and `can_order` then refer to a cart that is restricted to it, and so cannot backorder */
+                location?: string;
             };
             header?: never;
             path?: never;
@@ -9872,8 +10077,8 @@ export interface operations {
                 /** @description `next_cursor` of the previous response, or `now` for a cursor at the newest change */
                 after: string;
                 /**
-                 * @description One or more topics; by default, all that the caller may read. `stock` and `shortage` also require the scope `stock:read`,
-                 *     `category` requires `catalog:write`, and `job` requires credentials for all queues.
+                 * @description One or more topics; by default, all that the caller may read, except `quantity`. `stock`, `shortage` and `quantity` also require
+                 *     the scope `stock:read`, `category` requires `catalog:write`, and `job` requires credentials for all queues.
                  */
                 topic?: components["schemas"]["Topic"][];
                 /** @description Maximum time to wait for a change; default 20. The response can be empty even before this time is over. */
@@ -18227,8 +18432,10 @@ export interface operations {
     list_reservations: {
         parameters: {
             query?: {
-                /** @description Only reservations with a line for this SKU whose stock is counted */
+                /** @description Only reservations with this SKU in a line, or as a component of a bundle */
                 sku?: string;
+                /** @description Only reservations with units at this location. With `state=confirmed`, only orders that still have units to ship from there */
+                location?: string;
                 /** @description Only reservations with this reference */
                 reference?: string;
                 /** @description Only reservations in this state */
@@ -18898,6 +19105,166 @@ export interface operations {
             };
         };
     };
+    expire_reservation: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                "Idempotency-Key"?: string | null;
+                /** @description `ETag` of the version to change */
+                "If-Match"?: string | null;
+            };
+            path: {
+                /** @description Id of the reservation */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["ExpiryInput"];
+            };
+        };
+        responses: {
+            /** @description The reservation */
+            200: {
+                headers: {
+                    /** @description Version of the reservation, for `If-Match` */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Reservation"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Stock changed concurrently (`stock-contended`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     fulfill_reservation: {
         parameters: {
             query?: never;
@@ -19332,6 +19699,166 @@ export interface operations {
                 };
             };
             /** @description Validation failed (`validation`); Quantity exceeds the shipped units (`more-than-shipped`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    unfulfill_reservation: {
+        parameters: {
+            query?: never;
+            header: {
+                /** @description Unique for each correction. A retry with the same key gets the first response, and takes back nothing more. */
+                "Idempotency-Key": string;
+                /** @description `ETag` of the version to change */
+                "If-Match"?: string | null;
+            };
+            path: {
+                /** @description Id of the reservation */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["UnfulfillmentInput"];
+            };
+        };
+        responses: {
+            /** @description The reservation */
+            200: {
+                headers: {
+                    /** @description Version of the reservation, for `If-Match` */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Reservation"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Return cannot be restocked (`not-restockable`); Stock level out of bounds (`stock-out-of-bounds`); Stock changed concurrently (`stock-contended`); Reservation already settled (`reservation-settled`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`); Quantity exceeds the shipped units (`more-than-shipped`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`) */
             422: {
                 headers: {
                     [name: string]: unknown;
