@@ -89,8 +89,8 @@ class Operation:
         self.is_file = "application/octet-stream" in content
         self.body = name_of(content.get("application/json", {}).get("schema", {}))
         assert self.is_file or self.body or not content, f"{self.id}: the body needs a named schema"
-        # This schema has no fields.
-        if self.body == "ReleaseInput":
+        # These schemas have no fields.
+        if self.body in ("ExpiryInput", "ReleaseInput"):
             self.body = ""
         # The document never marks a body with several media types as required.
         self.is_body_optional = len(content) == 1 and not body.get("required")
