@@ -216,7 +216,7 @@ class Operations(Transport):
 
         With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its
         columns. Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new
-        values."""
+        values. The column `exported_at` keeps those values from being applied twice."""
         return cast(
             "httpx.Response",
             self._send(
@@ -1321,7 +1321,13 @@ class Operations(Transport):
         )
 
     def expire_reservation(
-        self, id: str, *, idempotency_key: str | None = None, if_match: str | None = None, **options: Unpack[RequestOptions]
+        self,
+        id: str,
+        body: types.ExpiryInput | None = None,
+        *,
+        idempotency_key: str | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.Reservation:
         """Give up a cart (`POST /v1/reservations/{id}/expire`).
 
@@ -1332,7 +1338,13 @@ class Operations(Transport):
             "types.Reservation",
             self._send(
                 Route(
-                    "POST", f"/v1/reservations/{segment(id)}/expire", "keyed", "json", idempotency_key=idempotency_key, if_match=if_match
+                    "POST",
+                    f"/v1/reservations/{segment(id)}/expire",
+                    "keyed",
+                    "json",
+                    body=body,
+                    idempotency_key=idempotency_key,
+                    if_match=if_match,
                 ),
                 options,
             ),
@@ -2255,7 +2267,7 @@ class AsyncOperations(AsyncTransport):
 
         With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its
         columns. Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new
-        values."""
+        values. The column `exported_at` keeps those values from being applied twice."""
         return cast(
             "httpx.Response",
             await self._send(
@@ -3399,7 +3411,13 @@ class AsyncOperations(AsyncTransport):
         )
 
     async def expire_reservation(
-        self, id: str, *, idempotency_key: str | None = None, if_match: str | None = None, **options: Unpack[RequestOptions]
+        self,
+        id: str,
+        body: types.ExpiryInput | None = None,
+        *,
+        idempotency_key: str | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.Reservation:
         """Give up a cart (`POST /v1/reservations/{id}/expire`).
 
@@ -3410,7 +3428,13 @@ class AsyncOperations(AsyncTransport):
             "types.Reservation",
             await self._send(
                 Route(
-                    "POST", f"/v1/reservations/{segment(id)}/expire", "keyed", "json", idempotency_key=idempotency_key, if_match=if_match
+                    "POST",
+                    f"/v1/reservations/{segment(id)}/expire",
+                    "keyed",
+                    "json",
+                    body=body,
+                    idempotency_key=idempotency_key,
+                    if_match=if_match,
                 ),
                 options,
             ),

@@ -179,7 +179,8 @@ export class Operations extends Transport {
    * are not in effect.
    *
    * With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its columns.
-   * Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
+   * Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values. The
+   * column `exported_at` keeps those values from being applied twice.
    */
   exportCatalog(options?: RequestOptions & Query<"export_catalog">): Promise<Response> {
     return this.send(
@@ -1212,9 +1213,13 @@ export class Operations extends Transport {
    * other state, the reservation is returned unchanged, so this never cancels an order, and repeating it is safe. With `If-Match`, a
    * held cart expires only if it has not changed since you read it.
    */
-  expireReservation(id: string, options?: RequestOptions & Idempotent & Partial<Conditional>): Promise<schema.Reservation> {
+  expireReservation(
+    id: string,
+    body?: schema.ExpiryInput,
+    options?: RequestOptions & Idempotent & Partial<Conditional>,
+  ): Promise<schema.Reservation> {
     return this.send(
-      { method: "POST", path: `/v1/reservations/${segment(id)}/expire`, retry: "keyed", returns: "json", options: ["ifMatch"] },
+      { method: "POST", path: `/v1/reservations/${segment(id)}/expire`, retry: "keyed", returns: "json", body, options: ["ifMatch"] },
       options,
     );
   }

@@ -291,6 +291,7 @@ export interface paths {
          *
          *     With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its columns.
          *     Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
+         *     The column `exported_at` keeps those values from being applied twice.
          */
         get: operations["export_catalog"];
         put?: never;
