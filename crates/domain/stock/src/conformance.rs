@@ -167,6 +167,7 @@ macro_rules! conformance_cases {
             preorders::the_delivery_of_preordered_units_puts_no_more_on_sale,
             preorders::only_a_rise_of_the_sellable_total_lowers_an_allotment,
             preorders::a_late_delivery_lowers_an_allotment_by_its_units_once,
+            preorders::a_late_shipment_reveals_only_the_delivery_that_a_count_has_hidden,
             preorders::a_count_under_an_earlier_allotment_does_not_spare_the_next_one,
             preorders::a_delivery_does_not_announce_a_short_allotment_again,
             safety_stock::a_cart_takes_the_safety_stock_only_on_request,

@@ -7,6 +7,8 @@ ALTER TABLE stanchion_stock.stock
     ADD COLUMN preorder boolean NOT NULL DEFAULT false,
     -- Units by which counts have lowered that limit, and whose arrival has not been reported yet.
     ADD COLUMN counted_arrivals bigint NOT NULL DEFAULT 0,
+    -- Units that counts have missed, and whose departure has not been reported yet.
+    ADD COLUMN counted_departures bigint NOT NULL DEFAULT 0,
     ADD COLUMN restock_expected_at timestamptz;
 ALTER TABLE stanchion_stock.locations ADD COLUMN public boolean NOT NULL DEFAULT false;
 ALTER TABLE stanchion_stock.settings ADD COLUMN safety_stock bigint NOT NULL DEFAULT 0;

@@ -1,8 +1,8 @@
 use stanchion_kernel::Timestamp;
 
 use super::feed::{changes, tail};
-use super::{Subject, adjust, count, key, transfer};
-use crate::{Adjust, Configure, SHORTAGE_TOPIC, Unfulfill};
+use super::{Subject, adjust, count, key, parcel, transfer};
+use crate::{Adjust, Configure, Fulfill, SHORTAGE_TOPIC, Unfulfill};
 
 async fn allot(subject: &Subject, sku: &str, units: i64) {
     let configure = Configure {
@@ -94,6 +94,30 @@ pub(super) async fn a_late_delivery_lowers_an_allotment_by_its_units_once(subjec
     let noon = subject.moment().await;
     subject.receive("A", -7).await;
     assert_eq!(deliver_at(&subject, 5, noon).await, (4, 5));
+}
+
+pub(super) async fn a_late_shipment_reveals_only_the_delivery_that_a_count_has_hidden(
+    subject: Subject,
+) {
+    allot(&subject, "A", 20).await;
+    let order = subject.order(&[("A", 20)]).await;
+    subject.receive("A", 10).await;
+    // Four units leave before each count. Only the second time, as many have arrived.
+    for allotment in [10, 6] {
+        let morning = subject.moment().await;
+        subject.count(count("A", None, 6)).await;
+        let shipment = Fulfill {
+            occurred_at: Some(morning),
+            ..parcel(&[("A", 4)])
+        };
+        subject.fulfill(order, shipment).await.expect("shipped");
+        let row = subject.row("A").await;
+        assert_eq!(
+            (row.backorder_limit, row.offerable(), row.shortage()),
+            (allotment, 0, 0)
+        );
+    }
+    assert_eq!(deliver_at(&subject, 4, Timestamp::default()).await, (6, 6));
 }
 
 pub(super) async fn a_count_under_an_earlier_allotment_does_not_spare_the_next_one(

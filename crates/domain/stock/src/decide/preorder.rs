@@ -4,51 +4,63 @@
 //! limit would let it sell 20 more. So the arriving units take the place of the allotment.
 //!
 //! A count can see a delivery before it is booked, but it shows only the net change. If 10 tents have arrived and 4 of them have shipped,
-//! it finds 6 and lowers the allotment by 6. The row remembers these as `counted_arrivals`, so that the late delivery lowers it by the
-//! other 4. With 0 we would sell four tents that never come, and with 10 we would turn six customers away.
+//! it finds 6 and lowers the allotment by 6. The other 4 are hidden until the delivery or the shipment is reported. So the row remembers
+//! the arrivals and departures that only counts have seen. If a late report has more, the rest was offset by units that went the other way.
 
 use std::collections::BTreeMap;
 
 use super::{Decider, Entry};
-use crate::model::{Movement, MovementKind, Outcome};
+use crate::model::{Movement, MovementKind, Outcome, StockRow};
 
-/// The units that one command has added to a SKU.
+/// The net changes of a SKU's units in one command.
 #[derive(Default)]
-struct Arrival {
-    units: i64,
-    /// The part of `units` that an earlier count has seen.
+struct Changes {
+    /// The difference that a count has found.
+    counted: i64,
+    /// The reported change that an earlier count has seen.
     already_counted: i64,
-    is_count: bool,
+    /// Any other reported change.
+    reported: i64,
+}
+
+impl Changes {
+    /// Returns the number of units that we now know to have arrived, and updates the row's memory of counts.
+    fn settle(&self, row: &mut StockRow) -> i64 {
+        let arrivals = row.counted_arrivals + self.counted.max(0) - self.already_counted.max(0);
+        let departures = row.counted_departures - self.counted.min(0) + self.already_counted.min(0);
+        let hidden = -arrivals.min(departures).min(0);
+        row.counted_arrivals = arrivals + hidden;
+        row.counted_departures = departures + hidden;
+        self.counted + self.reported + hidden
+    }
 }
 
 impl Decider {
     /// Lowers each allotment by the units that one command has added, and updates the row in its outcome. The movements from
     /// `first_movement` on are added up, so that the two sides of a transfer cancel out.
     pub(super) fn lower_allotments(&mut self, first_movement: usize, outcome: &mut Outcome) {
-        let mut arrivals: BTreeMap<String, Arrival> = BTreeMap::new();
+        let mut by_sku: BTreeMap<String, Changes> = BTreeMap::new();
         for movement in &self.plan.movements[first_movement..] {
             if self.counts_against_allotment(movement) {
-                let arrival = arrivals.entry(movement.sku.clone()).or_default();
-                // Units have arrived even if a count has seen them, or if they have left again.
-                let units = movement.on_hand_delta + movement.unapplied_delta.max(0);
-                arrival.units += units;
-                if movement.on_hand_delta == 0 {
-                    arrival.already_counted += units;
+                let changes = by_sku.entry(movement.sku.clone()).or_default();
+                if movement.kind == MovementKind::Counted {
+                    changes.counted += movement.on_hand_delta;
+                } else if self.is_counted_since(
+                    &movement.sku,
+                    &movement.location,
+                    movement.occurred_at,
+                ) {
+                    changes.already_counted += movement.unapplied_delta;
+                } else if movement.kind != MovementKind::Fulfilled {
+                    changes.reported += movement.on_hand_delta + movement.unapplied_delta;
                 }
-                arrival.is_count |= movement.kind == MovementKind::Counted;
             }
         }
-        arrivals.retain(|_, arrival| arrival.units > 0);
-        for (sku, arrival) in arrivals {
+        for (sku, changes) in by_sku {
             let Some(mut row) = self.rows.get_mut(&sku).and_then(|slot| slot.now.as_mut()) else {
                 continue;
             };
-            let deducted = arrival.already_counted.min(row.counted_arrivals);
-            let lowered = (arrival.units - deducted).min(row.backorder_limit);
-            row.counted_arrivals -= deducted;
-            if arrival.is_count {
-                row.counted_arrivals += lowered;
-            }
+            let lowered = changes.settle(row).min(row.backorder_limit);
             if lowered > 0 {
                 let reason = format!(
                     "preorder allotment lowered to {}",
@@ -60,7 +72,9 @@ impl Decider {
                 };
                 row = self.change(&sku, entry);
             }
-            if let Outcome::Changed(reported) = outcome {
+            if let Outcome::Changed(reported) = outcome
+                && reported.sku == sku
+            {
                 reported.clone_from(row);
             }
         }
@@ -68,11 +82,9 @@ impl Decider {
 
     fn counts_against_allotment(&self, movement: &Movement) -> bool {
         // A rename, or a shipment that is taken back, adds only units that have arrived before.
-        (movement.on_hand_delta != 0 || movement.unapplied_delta > 0)
-            && !matches!(
-                movement.kind,
-                MovementKind::Renamed | MovementKind::Fulfilled
-            )
+        (movement.on_hand_delta != 0 || movement.unapplied_delta != 0)
+            && movement.kind != MovementKind::Renamed
+            && movement.confirmed_delta <= 0
             && !self.is_unsellable(&movement.location)
             && self.row(&movement.sku).is_some_and(|row| row.preorder)
     }

@@ -64,7 +64,7 @@ impl Decider {
                 departed -= units;
             }
             if units > 0 {
-                let reason = Some("left before their arrival was recorded");
+                let reason = Some("the rest of an earlier removal, which had stopped at 0");
                 let entry = Entry {
                     occurred_at: Some(left_at),
                     unapplied_delta: units,

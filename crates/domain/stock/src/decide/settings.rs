@@ -31,6 +31,7 @@ impl Decider {
         if row.backorder_limit != current.backorder_limit {
             // Earlier counts have not lowered the new allotment.
             row.counted_arrivals = 0;
+            row.counted_departures = 0;
         }
         Ok(Outcome::Changed(row.clone()))
     }

@@ -40,6 +40,8 @@ pub struct StockRow {
     pub preorder: bool,
     /// Units by which counts have lowered the preorder allotment since it was set, and whose arrival has not been reported yet.
     pub counted_arrivals: i64,
+    /// Units that counts have missed since the preorder allotment was set, and whose departure has not been reported yet.
+    pub counted_departures: i64,
     /// When the merchant expects the next delivery. No decision depends on it.
     pub restock_expected_at: Option<Timestamp>,
     /// Number of available units that new carts cannot take. It does not apply while `backorder_limit` is above 0.
@@ -289,6 +291,7 @@ impl StockRow {
             && self.has_backorder_limit == other.has_backorder_limit
             && self.preorder == other.preorder
             && self.counted_arrivals == other.counted_arrivals
+            && self.counted_departures == other.counted_departures
             && self.restock_expected_at == other.restock_expected_at
             && self.safety_stock == other.safety_stock
             && self.has_own_safety_stock == other.has_own_safety_stock

@@ -19,7 +19,8 @@ macro_rules! select_rows {
         concat!(
             "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at, backorder_limit, shortage_version,
                 default_stocked, bundle_count, elsewhere::text, components::text, has_own_low_stock, confirmed, has_backorder_limit,
-                unsellable::text, epoch, imported_reservation, safety_stock, has_own_safety_stock, preorder, restock_expected_at, counted_arrivals
+                unsellable::text, epoch, imported_reservation, safety_stock, has_own_safety_stock, preorder, restock_expected_at,
+                counted_arrivals, counted_departures
             FROM stanchion_stock.stock ",
             $rest
         )
@@ -394,6 +395,7 @@ pub(super) fn stock_row(row: &PgRow) -> Result<StockRow, StoreError> {
         preorder: row.try_get(21)?,
         restock_expected_at: restock_expected_at.map(StoredTime::get),
         counted_arrivals: row.try_get(23)?,
+        counted_departures: row.try_get(24)?,
     })
 }
 

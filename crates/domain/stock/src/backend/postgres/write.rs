@@ -117,7 +117,7 @@ fn with_totals(sql: &'static str, now: Timestamp, rows: &[&ChangedRow]) -> PgQue
         .bind(column(rows, |(_, row)| row.low_stock))
 }
 
-/// Binds `$1` to `$22` of a statement for stock rows.
+/// Binds `$1` to `$24` of a statement for stock rows.
 fn with_all_columns(sql: &'static str, now: Timestamp, rows: &[&ChangedRow]) -> PgQuery {
     with_totals(sql, now, rows)
         .bind(column(rows, |(_, row)| row.has_own_low_stock))
@@ -138,6 +138,7 @@ fn with_all_columns(sql: &'static str, now: Timestamp, rows: &[&ChangedRow]) -> 
             row.restock_expected_at.map(Timestamp::to_datetime)
         }))
         .bind(column(rows, |(_, row)| row.counted_arrivals))
+        .bind(column(rows, |(_, row)| row.counted_departures))
 }
 
 fn update_reservations(plan: &Plan) -> Result<PgQuery, StoreError> {

@@ -17,13 +17,14 @@ pub(super) const UPDATE_DETAILED: &str = "UPDATE stanchion_stock_stock
     SET on_hand = ?3, reserved = ?4, confirmed = ?5, version = ?6, low_stock = ?7, updated_at_us = ?8,
         backorder_limit = ?9, shortage_version = ?10, default_stocked = ?11, bundle_count = ?12, elsewhere = ?13, components = ?14,
         has_own_low_stock = ?15, has_backorder_limit = ?16, unsellable = ?17, epoch = ?18, imported_reservation = ?19,
-        safety_stock = ?20, has_own_safety_stock = ?21, preorder = ?22, restock_expected_at_us = ?23, counted_arrivals = ?24
+        safety_stock = ?20, has_own_safety_stock = ?21, preorder = ?22, restock_expected_at_us = ?23, counted_arrivals = ?24,
+        counted_departures = ?25
     WHERE sku = ?1 AND version = ?2";
 const ADD: &str = "INSERT INTO stanchion_stock_stock (sku, on_hand, reserved, confirmed, version, low_stock, updated_at_us,
         backorder_limit, shortage_version, default_stocked, bundle_count, elsewhere, components,
         has_own_low_stock, has_backorder_limit, unsellable, epoch, imported_reservation,
-        safety_stock, has_own_safety_stock, preorder, restock_expected_at_us, counted_arrivals)
-    VALUES (?1, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?21, ?22, ?23, ?24)
+        safety_stock, has_own_safety_stock, preorder, restock_expected_at_us, counted_arrivals, counted_departures)
+    VALUES (?1, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?21, ?22, ?23, ?24, ?25)
     ON CONFLICT (sku) DO NOTHING";
 const LOCATION: &str = "SELECT 1 FROM stanchion_stock_locations WHERE code = ?1 AND sellable = ?2";
 const MAKE: &str = "INSERT INTO stanchion_stock_reservations
@@ -127,6 +128,7 @@ fn write_row(
         row.preorder,
         row.restock_expected_at.map(Timestamp::as_micros),
         row.counted_arrivals,
+        row.counted_departures,
     ];
     let used = statement.parameter_count();
     Ok(statement.execute(&values[..used])? == 1)
