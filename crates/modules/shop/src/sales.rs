@@ -21,6 +21,8 @@ use crate::products::{ATTEMPTS, Products};
 use replays::Replays;
 pub(crate) use replays::Wanted;
 
+/// The reason of the movements that an import causes.
+pub(crate) const IMPORT_REASON: &str = "import";
 /// Interval at which counts look whether another client still locks their variants.
 const LOCK_POLL: Duration = Duration::from_millis(20);
 /// Time for which a request applies a new default threshold, before it leaves the rest to the background task.
@@ -227,20 +229,22 @@ impl Sales {
     /// Errors of the database; a part of the counts may be stored. An unknown commit is not repeated, because that could undo a shipment.
     pub async fn count(&self, counts: &[Count]) -> Result<Vec<Option<Counted>>, ShopError> {
         let begin = || self.products.begin_with_reads().err_into();
-        self.count_with(counts, begin).await
+        self.count_with(counts, "count", begin).await
     }
 
-    /// Like [`Sales::count`], but waits longer for the database. Repeating the whole call instead could undo a shipment.
+    /// Like [`Sales::count`] for an import, which waits longer for the database. Repeating the whole call could undo a shipment.
     pub(crate) async fn count_in_bulk(
         &self,
         counts: &[Count],
     ) -> Result<Vec<Option<Counted>>, ShopError> {
-        self.count_with(counts, || self.products.begin_bulk()).await
+        self.count_with(counts, IMPORT_REASON, || self.products.begin_bulk())
+            .await
     }
 
     async fn count_with<F: Future<Output = Result<Tx, ShopError>>>(
         &self,
         counts: &[Count],
+        reason: &str,
         begin: impl Fn() -> F,
     ) -> Result<Vec<Option<Counted>>, ShopError> {
         self.products.check_writable()?;
@@ -250,7 +254,7 @@ impl Sales {
         let mut until = None;
         loop {
             let tx = begin().await?;
-            match self.try_count(tx, &mut open).await {
+            match self.try_count(tx, reason, &mut open).await {
                 Err(error) if error.is_conflict() && attempts.next().is_some() => {
                     tracing::debug!(%error, "retrying stock counts");
                     continue;
@@ -269,6 +273,7 @@ impl Sales {
     async fn try_count(
         &self,
         mut tx: Tx,
+        reason: &str,
         open: &mut Vec<(&Count, &mut Option<Counted>)>,
     ) -> Result<(), ShopError> {
         let catalog = self.products.catalog();
@@ -278,7 +283,7 @@ impl Sales {
         let is_ours = |count: &Count| locked.contains(&count.sku);
         let ours = open.iter().filter(|(count, _)| is_ours(count));
         let ours: Vec<Count> = ours.map(|(count, _)| (*count).clone()).collect();
-        let counted = self.stock.count(&ours, Some("count"), Some(&mut tx));
+        let counted = self.stock.count(&ours, Some(reason), Some(&mut tx));
         let mut counted = counted.await?.into_iter();
         tx.commit().await?;
         skus.retain(|sku| !locked.contains(*sku));

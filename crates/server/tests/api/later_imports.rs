@@ -223,11 +223,16 @@ impl Shop {
         let mut parts = line.splitn(3, ' ');
         let method = parts.next().unwrap().parse().unwrap();
         let mut request = self.world.request(method, parts.next().unwrap());
+        if line.starts_with("POST /v1/stock-counts") {
+            request = request.header("content-type", "application/x-ndjson");
+        }
         if let Some(body) = parts.next() {
             request = request.json(&body.parse::<Value>().unwrap());
         }
-        let status = request.bearer_auth(&self.key).status().await;
-        assert!(status.is_success(), "{line}: {status}");
+        let response = request.bearer_auth(&self.key).fetch().await;
+        let status = response.status();
+        let text = response.text().await.unwrap();
+        assert!(status.is_success(), "{line}: {status} {text}");
     }
 
     /// Runs one import of `cases.txt`, first as a dry run. Returns the expectations that it misses.

@@ -207,7 +207,7 @@ async fn publish(shop: &Shop, code: &str, public: bool) -> Value {
     .await
 }
 
-/// Checks that each answer for a location predicts the result of a reservation there.
+/// Checks that each response for a location predicts the result of a reservation there.
 async fn assert_pickup(shop: &Shop, sku: &str, level: &str, units: i64) {
     for quantity in units.max(1)..=units + 1 {
         let shown = offer(

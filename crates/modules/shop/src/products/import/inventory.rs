@@ -35,6 +35,7 @@ use self::places::{Places, unavailable_code};
 use super::stock::changed_since_export;
 use super::{Target, applied, invalid, to_catalog};
 use crate::products::shop_files::AdmittedFile;
+use crate::sales::IMPORT_REASON;
 
 /// Number of rows that are read at once.
 const ROWS: usize = 500;
@@ -302,7 +303,13 @@ impl<'a> InventoryImport<'a> {
                 .items
                 .iter()
                 .filter(|entry| entry.version > stock.epoch)
-                .any(|entry| entry.kind.is_physical() || entry.kind == MovementKind::Renamed);
+                .any(|entry| match entry.kind {
+                    // A till that sends only counts reports its sales in this way.
+                    MovementKind::Counted => {
+                        entry.on_hand_delta < 0 && entry.reason.as_deref() != Some(IMPORT_REASON)
+                    }
+                    kind => kind.is_physical() || kind == MovementKind::Renamed,
+                });
             match page.items.last() {
                 Some(oldest) if !has_moved => before = oldest.version,
                 // Movements under a former SKU, and those that the retention has removed, may have been shipments too.
@@ -336,7 +343,7 @@ impl<'a> InventoryImport<'a> {
                 line: row.line,
                 reason: changed_since_export(
                     on_hand,
-                    "enter that in `On hand (current)`, and count again",
+                    "enter that in `On hand (current)`, take shipped orders out of `Committed`, and count again",
                 )
                 .into(),
             }),

@@ -9,6 +9,7 @@ use stanchion_stock::{COUNT_CHUNK, Configure, Count, Counted, Refusal, StockErro
 use stanchion_store::Tx;
 
 use super::{Target, invalid, to_catalog};
+use crate::sales::IMPORT_REASON;
 use crate::{Sales, ShopError, WriteOff};
 
 impl Target {
@@ -140,7 +141,7 @@ impl Target {
                 .map_err(to_catalog)?;
         }
         let counts: Vec<_> = stocks.iter().filter_map(|stock| new_count(stock)).collect();
-        let counted = stock.count(&counts, Some("import"), Some(tx)).await;
+        let counted = stock.count(&counts, Some(IMPORT_REASON), Some(tx)).await;
         counted
             .map_err(to_catalog)?
             .into_iter()
