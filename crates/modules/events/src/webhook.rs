@@ -21,7 +21,8 @@ use stanchion_brokers::{BrokerError, Endpoint, Settings, WebhookClient};
 use stanchion_guard::{Name, Switch};
 use stanchion_http_client::AddressPolicy;
 use stanchion_kernel::{Clock, Timestamp};
-use stanchion_store::StoreError;
+use stanchion_stock::QUANTITY_TOPIC;
+use stanchion_store::{Store, StoreError};
 use stanchion_web::{Problem, ProblemKind};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
@@ -44,8 +45,10 @@ const RENEW_INTERVAL: Duration = Duration::from_millis(1_500);
 /// Interval at which a changed cursor is saved. After a crash, the events since then are sent again.
 const SAVE_INTERVAL: Duration = Duration::from_millis(250);
 const ACQUIRE_INTERVAL: Duration = Duration::from_millis(500);
-/// Number of changes that a status reads.
+/// Number of changes that a status counts.
 const COUNTED_CHANGES: usize = 10_000;
+/// Largest number of pages of that size that it reads to find them.
+const COUNTED_PAGES: usize = 4;
 const OBSERVE_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval at which new attempts are stored.
 const LOG_INTERVAL: Duration = Duration::from_secs(1);
@@ -282,32 +285,11 @@ impl Webhook {
         };
         let spec = &self.spec;
         let now = self.clock().now();
-        let cursor = state.cursor;
         if let Some(message) = spec.defect.clone() {
             state.connection = ConnectionState::Failing;
             state.last_error = Some(LastError { time: now, message });
         }
-        let page = services
-            .host
-            .store
-            .changes(&cursor.position, COUNTED_CHANGES)
-            .await?;
-        let entries = page.iter().flat_map(|page| &page.entries);
-        let waiting = entries
-            .clone()
-            .filter(|entry| spec.types.of(&entry.change).is_some());
-        let times: Vec<_> = cursor
-            .gap
-            .into_iter()
-            .chain(waiting.map(|entry| entry.at))
-            .collect();
-        // After a full page of other types, an event can be as old as the last change that was read.
-        let unread = entries
-            .clone()
-            .nth(COUNTED_CHANGES - 1)
-            .map(|entry| entry.at);
-        let oldest = times.first().copied().or(unread);
-        let lag = oldest.map_or(Duration::ZERO, |at| now.since(at));
+        let backlog = self.backlog(&services.host.store, state.cursor).await?;
         let wait = self.wait().filter(|_| !self.is_gone());
         Ok(Some(WebhookStatus {
             name: spec.name.to_string(),
@@ -323,15 +305,46 @@ impl Webhook {
             gone: self.is_gone(),
             retry_at: wait.map(|wait| now.saturating_add(wait)),
             connection: state.connection,
-            backlog: if page.is_some() {
-                times.len() as u64
-            } else {
-                1
-            },
-            lag_seconds: page.is_some().then_some(lag.as_secs_f64()),
+            backlog: backlog.map_or(1, |(events, _)| events),
+            lag_seconds: backlog
+                .map(|(_, oldest)| oldest.map_or(0.0, |at| now.since(at).as_secs_f64())),
             failed_events: self.count_failed().await?,
             last_error: state.last_error,
         }))
+    }
+
+    /// Returns the number of events after a cursor, and the time of the oldest one; `None` if changes are missing.
+    async fn backlog(
+        &self,
+        store: &Store,
+        cursor: Cursor,
+    ) -> Result<Option<(u64, Option<Timestamp>)>, StoreError> {
+        let mut position = cursor.position;
+        let mut events = u64::from(cursor.gap.is_some());
+        let mut oldest = cursor.gap;
+        let mut counted = 0;
+        let mut unread = None;
+        for _ in 0..COUNTED_PAGES {
+            let Some(page) = store.changes(&position, COUNTED_CHANGES).await? else {
+                return Ok(None);
+            };
+            for entry in &page.entries {
+                let is_wanted = self.spec.types.of(&entry.change).is_some();
+                // Quantities are so frequent that they would crowd out the events of a webhook that does not get them.
+                counted += usize::from(is_wanted || entry.change.topic != QUANTITY_TOPIC);
+                if is_wanted {
+                    events += u64::from(counted <= COUNTED_CHANGES);
+                    oldest.get_or_insert(entry.at);
+                }
+            }
+            // After a full page of other types, an event can be as old as the last change that was read.
+            unread = page.entries.get(COUNTED_CHANGES - 1).map(|entry| entry.at);
+            if unread.is_none() || counted >= COUNTED_CHANGES {
+                break;
+            }
+            position = page.next;
+        }
+        Ok(Some((events, oldest.or(unread))))
     }
 
     /// Updates the gauges. Every server reports the same values, so that they do not depend on the holder.
