@@ -1321,13 +1321,7 @@ class Operations(Transport):
         )
 
     def expire_reservation(
-        self,
-        id: str,
-        body: types.ExpiryInput | None = None,
-        *,
-        idempotency_key: str | None = None,
-        if_match: str | None = None,
-        **options: Unpack[RequestOptions],
+        self, id: str, *, idempotency_key: str | None = None, if_match: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.Reservation:
         """Give up a cart (`POST /v1/reservations/{id}/expire`).
 
@@ -1338,13 +1332,7 @@ class Operations(Transport):
             "types.Reservation",
             self._send(
                 Route(
-                    "POST",
-                    f"/v1/reservations/{segment(id)}/expire",
-                    "keyed",
-                    "json",
-                    body=body,
-                    idempotency_key=idempotency_key,
-                    if_match=if_match,
+                    "POST", f"/v1/reservations/{segment(id)}/expire", "keyed", "json", idempotency_key=idempotency_key, if_match=if_match
                 ),
                 options,
             ),
@@ -3411,13 +3399,7 @@ class AsyncOperations(AsyncTransport):
         )
 
     async def expire_reservation(
-        self,
-        id: str,
-        body: types.ExpiryInput | None = None,
-        *,
-        idempotency_key: str | None = None,
-        if_match: str | None = None,
-        **options: Unpack[RequestOptions],
+        self, id: str, *, idempotency_key: str | None = None, if_match: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.Reservation:
         """Give up a cart (`POST /v1/reservations/{id}/expire`).
 
@@ -3428,13 +3410,7 @@ class AsyncOperations(AsyncTransport):
             "types.Reservation",
             await self._send(
                 Route(
-                    "POST",
-                    f"/v1/reservations/{segment(id)}/expire",
-                    "keyed",
-                    "json",
-                    body=body,
-                    idempotency_key=idempotency_key,
-                    if_match=if_match,
+                    "POST", f"/v1/reservations/{segment(id)}/expire", "keyed", "json", idempotency_key=idempotency_key, if_match=if_match
                 ),
                 options,
             ),

@@ -1213,13 +1213,9 @@ export class Operations extends Transport {
    * other state, the reservation is returned unchanged, so this never cancels an order, and repeating it is safe. With `If-Match`, a
    * held cart expires only if it has not changed since you read it.
    */
-  expireReservation(
-    id: string,
-    body?: schema.ExpiryInput,
-    options?: RequestOptions & Idempotent & Partial<Conditional>,
-  ): Promise<schema.Reservation> {
+  expireReservation(id: string, options?: RequestOptions & Idempotent & Partial<Conditional>): Promise<schema.Reservation> {
     return this.send(
-      { method: "POST", path: `/v1/reservations/${segment(id)}/expire`, retry: "keyed", returns: "json", body, options: ["ifMatch"] },
+      { method: "POST", path: `/v1/reservations/${segment(id)}/expire`, retry: "keyed", returns: "json", options: ["ifMatch"] },
       options,
     );
   }
