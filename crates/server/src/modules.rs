@@ -197,7 +197,7 @@ impl Modules {
             limiter: self.limits.registry.limiter().clone(),
             route_limits: self.limits.route_limits.clone(),
             stored_limits: self.limits.stored_limits.clone(),
-            tap: self.ops.incidents.tap().clone(),
+            sampler: self.ops.incidents.tap().requests().clone(),
             adopt_context,
         };
         Ok(Routers::new(self.ops.host(), api(Some(self)), middleware)?)

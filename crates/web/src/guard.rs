@@ -7,7 +7,6 @@ use stanchion_guard::{
     Class, Mitigations, MitigationsConfig, Name, Overloaded, Request, Route, Shedder,
     ShedderConfig, Slot, Switch,
 };
-use stanchion_incident::Tag;
 use stanchion_kernel::calls::{self, CallKind};
 use stanchion_kernel::settings::millis;
 
@@ -75,7 +74,7 @@ impl Guard {
     /// If an operator or a mitigation has changed it.
     pub fn require_default(&self, switch: &Switch) -> Result<(), SwitchedOff> {
         if switch.is_enabled_by_default() {
-            calls::tag(Tag::Feature.attribute(), switch);
+            calls::tag(calls::FEATURE_TAG, switch);
         }
         let state = self.mitigations.check_switch(switch);
         if state.is_enabled == switch.is_enabled_by_default() {

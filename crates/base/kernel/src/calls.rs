@@ -9,6 +9,13 @@ use std::time::Duration;
 
 use crate::Clock;
 
+/// Name of the [`tag`] with the id of the API key, or else the client's address.
+pub const CLIENT_TAG: &str = "client.address";
+/// Name of the [`tag`] with a SKU that the request changes.
+pub const SKU_TAG: &str = "stanchion.sku";
+/// Name of the [`tag`] with a switch that the request needs.
+pub const FEATURE_TAG: &str = "feature_flag.key";
+
 /// Largest number of calls, and of tags, of one request.
 const MAX_ENTRIES: usize = 32;
 

@@ -11,6 +11,7 @@ mod gather;
 mod ids;
 pub mod json;
 pub mod observe;
+pub mod sampling;
 pub mod settings;
 pub mod temporary;
 mod timestamp;

@@ -7,4 +7,4 @@ mod scraper;
 mod tap;
 
 pub use scraper::Scraper;
-pub use tap::{RouteTap, SampledRequest, Tap};
+pub use tap::Tap;

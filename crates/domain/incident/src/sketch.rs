@@ -1,16 +1,9 @@
 //! Latency distribution with logarithmic buckets: DDSketch (Masson, Rim and Lee, VLDB 2019) with weighted counts.
 
+use stanchion_kernel::sampling::{PER_OCTAVE, bucket};
+
 use crate::statistics::Share;
 use crate::{Micros, Outcome};
-
-/// Number of buckets for each doubling of the duration. A bucket is 19 % wide.
-const PER_OCTAVE: f64 = 4.0;
-/// Number of buckets. They cover durations from 1 µs to 71 minutes.
-pub(crate) const BUCKETS: usize = 128;
-
-pub(crate) fn bucket(duration: Micros) -> usize {
-    (((duration as f64).log2() * PER_OCTAVE) as usize).min(BUCKETS - 1)
-}
 
 fn is_admitted(outcome: Outcome) -> bool {
     outcome != Outcome::Rejection

@@ -10,8 +10,7 @@ use axum::http::HeaderValue;
 use axum::http::header::{CONTENT_TYPE, RETRY_AFTER};
 use axum::response::Response;
 use stanchion_guard::Class;
-use stanchion_incident::Outcome;
-use stanchion_incident::ingest::SampledRequest;
+use stanchion_kernel::sampling::{Outcome, SampledRequest};
 
 use super::permits::{Admission, Permit};
 use super::request_id::{self, RequestId};
@@ -119,8 +118,8 @@ impl Middleware {
         let status = problem.kind().status();
         self.shared.metrics.refused.increment(1);
         self.route.metrics.count(status);
-        if let Some(tap) = &self.route.tap {
-            tap.record(Duration::ZERO, Outcome::Rejection, u32::MAX, || {
+        if let Some(sampler) = &self.route.sampler {
+            sampler.record(Duration::ZERO, Outcome::Rejection, u32::MAX, || {
                 SampledRequest {
                     trace: u128::from_le_bytes(self.shared.trace_ids.bytes()),
                     span: 1,

@@ -6,9 +6,8 @@ use axum::extract::Request;
 use axum::http::header::{AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
 use axum::http::{HeaderName, HeaderValue, StatusCode, Version};
 use axum::response::Response;
-use stanchion_incident::Outcome;
-use stanchion_incident::ingest::SampledRequest;
 use stanchion_kernel::calls::Calls;
+use stanchion_kernel::sampling::{Outcome, SampledRequest};
 use tracing::Span;
 use tracing::field::Empty;
 
@@ -121,9 +120,11 @@ impl<'a> RequestScope<'a> {
 
     /// Passes the request to the telemetry window.
     fn sample(&self, took: Duration, outcome: Outcome) {
-        let Some(tap) = &self.route.tap else { return };
+        let Some(sampler) = &self.route.sampler else {
+            return;
+        };
         let span = u64::from_be_bytes(self.context.span_id);
-        tap.record(took, outcome, span as u32, || SampledRequest {
+        sampler.record(took, outcome, span as u32, || SampledRequest {
             trace: u128::from_be_bytes(self.context.trace_id),
             span,
             parent: self.context.parent_id.map_or(0, u64::from_be_bytes),

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Once};
 
 use stanchion_guard::Class;
-use stanchion_incident::ingest::{RouteTap, Tap};
+use stanchion_kernel::sampling::{RouteSampler, Sampler};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_limiter::Limiter;
 use stanchion_store::Store;
@@ -41,7 +41,7 @@ pub struct MiddlewareConfig {
     /// Further limits, which change while the server runs.
     pub stored_limits: StoredLimits,
     /// Collector of requests for the investigation of incidents.
-    pub tap: Tap,
+    pub sampler: Sampler,
     /// Function that is called for every request, for exporters of traces.
     pub adopt_context: Option<AdoptContext>,
 }
@@ -121,7 +121,7 @@ pub(super) struct RouteState {
     /// `None` if mitigations cannot limit the route.
     pub(super) traffic: Option<Arc<stanchion_guard::Route>>,
     /// `None` for routes whose latency is not monitored.
-    pub(super) tap: Option<Arc<RouteTap>>,
+    pub(super) sampler: Option<Arc<RouteSampler>>,
     pub(super) metrics: RouteMetrics,
     pub(super) limits: Arc<CurrentLimits>,
 }
@@ -141,7 +141,7 @@ impl RouteState {
             _ => shared.services.route_limits.as_slice(),
         };
         Self {
-            tap: is_monitored.then(|| shared.services.tap.route(&name)),
+            sampler: is_monitored.then(|| shared.services.sampler.route(&name)),
             traffic: shared.guard.mitigations.route(name.clone(), info.class),
             span_name: name,
             metrics: RouteMetrics::new(info.method, &info.path),

@@ -7,7 +7,6 @@ use axum::http::HeaderMap;
 use axum::middleware::Next;
 use axum::response::Response;
 use stanchion_guard::Slot;
-use stanchion_incident::Tag;
 use stanchion_kernel::calls::{self, CallKind};
 
 use super::admission::Client;
@@ -43,7 +42,7 @@ impl Middleware {
         caller.id = caller.identity.client_id(client.address);
         caller.is_excess = client.is_excess;
         if let Identity::Key(key) = &caller.identity {
-            calls::tag(Tag::Client.attribute(), key);
+            calls::tag(calls::CLIENT_TAG, key);
         }
         (caller, refusal)
     }

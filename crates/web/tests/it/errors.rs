@@ -55,7 +55,7 @@ async fn get(path: &str) -> (StatusCode, String) {
         limiter: Limiter::new(Arc::new(buckets)),
         route_limits: Vec::new(),
         stored_limits: Default::default(),
-        tap: Default::default(),
+        sampler: Default::default(),
         adopt_context: None,
     };
     let api = Api::default().with(Some(&Arc::new(Broken(host.clone()))));

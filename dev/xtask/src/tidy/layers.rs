@@ -51,7 +51,7 @@ const LAYERS: &[(&str, Layer)] = &[
     ("xtask", Layer::Outside),
 ];
 /// The domain crates that the middleware needs.
-const FOR_WEB: [&str; 3] = ["stanchion-guard", "stanchion-incident", "stanchion-limiter"];
+const FOR_WEB: [&str; 2] = ["stanchion-guard", "stanchion-limiter"];
 const POSTGRES_DRIVERS: [&str; 2] = ["sqlx", "tokio-postgres"];
 const TESTKIT: &str = "stanchion-testkit";
 const WORKSPACE_HACK: &str = "stanchion-workspace-hack";

@@ -1,76 +1,35 @@
 //! Requests and log lines of this process.
 
-use std::collections::BTreeMap;
-use std::net::IpAddr;
-use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use stanchion_kernel::Timestamp;
 use stanchion_kernel::calls::{CallKind, Calls};
+use stanchion_kernel::sampling::{self, Sample, SampledRequest, Sampler};
 
 use crate::secrets::without_secrets;
-use crate::sketch::{BUCKETS, bucket};
 use crate::{Batch, LogLine, Micros, Name, Operation, Outcome, Span, SpanKind, Tag};
 
-/// Number of sampled requests for each latency bucket and outcome between two drains.
-const SAMPLES: usize = 2;
 /// Number of log lines between two drains. Further lines increase their weight.
 const MAX_LINES: usize = 256;
-const OUTCOMES: [Outcome; 3] = [Outcome::Success, Outcome::Failure, Outcome::Rejection];
 
 /// Collector for the telemetry of this process. Cheap to clone.
-///
-/// It counts each request in its latency bucket, and keeps a random sample of each bucket. Most requests cost one atomic addition.
 #[derive(Clone, Debug, Default)]
 pub struct Tap(Arc<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
-    routes: Mutex<Vec<Arc<RouteTap>>>,
+    requests: Sampler,
     /// Sampled lines, and the number of all lines.
     lines: Mutex<Vec<LogLine>>,
     line_count: AtomicUsize,
 }
 
-/// Requests of one route.
-#[derive(Debug)]
-pub struct RouteTap {
-    name: Name,
-    counts: Box<[AtomicU32]>,
-    samples: Mutex<BTreeMap<usize, Vec<(Micros, SampledRequest)>>>,
-}
-
-/// Details of a request.
-#[derive(Debug)]
-pub struct SampledRequest {
-    /// Id of the trace.
-    pub trace: u128,
-    /// Id of the span.
-    pub span: u64,
-    /// Span of the caller; 0 if there is none.
-    pub parent: u64,
-    /// Time of the response.
-    pub end: Timestamp,
-    /// Address of the client.
-    pub client: IpAddr,
-    /// Statements, waits and properties; `None` if the request was not processed.
-    pub calls: Option<Calls>,
-}
-
 impl Tap {
-    /// Registers a route, for example `GET /v1/products`.
-    pub fn route(&self, name: &str) -> Arc<RouteTap> {
-        let counts = (0..BUCKETS * OUTCOMES.len())
-            .map(|_| AtomicU32::new(0))
-            .collect();
-        let route = Arc::new(RouteTap {
-            name: name.into(),
-            counts,
-            samples: Mutex::default(),
-        });
-        lock(&self.0.routes).push(Arc::clone(&route));
-        route
+    /// Returns the sampler in which the server records its requests.
+    pub fn requests(&self) -> &Sampler {
+        &self.0.requests
     }
 
     /// Records a log line. `trace` is 0 outside of requests. `text` is called only if the line enters the sample. Secrets are removed
@@ -104,58 +63,35 @@ impl Tap {
             logs: logs.collect(),
             ..Batch::default()
         };
-        for route in lock(&self.0.routes).iter() {
-            let samples = std::mem::take(&mut *lock(&route.samples));
-            for (place, samples) in samples {
-                let weight =
-                    route.counts[place].swap(0, Ordering::Relaxed) as f32 / samples.len() as f32;
-                for (duration, sample) in samples {
-                    let operation = Operation {
-                        service: service.clone(),
-                        name: route.name.clone(),
-                    };
-                    let request = Span {
-                        id: sample.span,
-                        parent: sample.parent,
-                        outcome: OUTCOMES[place / BUCKETS],
-                        weight: weight.max(1.0),
-                        tags: tags.to_vec(),
-                        ..Span::request(
-                            sample.trace,
-                            operation,
-                            sample.end.as_micros() - duration,
-                            duration,
-                        )
-                    };
-                    batch.spans.extend(spans(request, &sample));
-                }
-            }
+        for Sample {
+            route,
+            took,
+            outcome,
+            weight,
+            request,
+        } in self.0.requests.drain()
+        {
+            let operation = Operation {
+                service: service.clone(),
+                name: Name::from(&*route),
+            };
+            let duration = micros(took);
+            let start = request.end.as_micros() - duration;
+            let span = Span {
+                id: request.span,
+                parent: request.parent,
+                outcome: match outcome {
+                    sampling::Outcome::Success => Outcome::Success,
+                    sampling::Outcome::Failure => Outcome::Failure,
+                    sampling::Outcome::Rejection => Outcome::Rejection,
+                },
+                weight,
+                tags: tags.to_vec(),
+                ..Span::request(request.trace, operation, start, duration)
+            };
+            batch.spans.extend(spans(span, &request));
         }
         batch
-    }
-}
-
-impl RouteTap {
-    /// Counts a request. `details` is called only if the request enters the sample (reservoir sampling with the number `random`).
-    pub fn record(
-        &self,
-        took: Duration,
-        outcome: Outcome,
-        random: u32,
-        details: impl FnOnce() -> SampledRequest,
-    ) {
-        let duration = micros(took);
-        let place = outcome as usize * BUCKETS + bucket(duration);
-        let earlier = self.counts[place].fetch_add(1, Ordering::Relaxed);
-        let replaced = (random % earlier.saturating_add(1)) as usize;
-        if replaced < SAMPLES {
-            let mut samples = lock(&self.samples);
-            let samples = samples.entry(place).or_default();
-            samples.push((duration, details()));
-            if samples.len() > SAMPLES {
-                samples.swap_remove(replaced);
-            }
-        }
     }
 }
 

@@ -2,6 +2,8 @@ use std::fmt;
 use std::ops::{Deref, Range};
 use std::sync::Arc;
 
+use stanchion_kernel::calls;
+
 /// A duration, or a time since the Unix epoch, in microseconds.
 pub type Micros = i64;
 /// A period of time.
@@ -277,9 +279,9 @@ impl Tag {
     /// Returns the name of the attribute in OTLP; empty if the value contains it.
     pub const fn attribute(self) -> &'static str {
         match self {
-            Self::Client => "client.address",
-            Self::Sku => "stanchion.sku",
-            Self::Feature => "feature_flag.key",
+            Self::Client => calls::CLIENT_TAG,
+            Self::Sku => calls::SKU_TAG,
+            Self::Feature => calls::FEATURE_TAG,
             Self::Instance => "service.instance.id",
             Self::Version => "service.version",
             Self::Status => "http.response.status_code",

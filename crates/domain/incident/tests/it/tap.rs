@@ -1,8 +1,9 @@
 use std::time::Duration;
 
-use stanchion_incident::ingest::{SampledRequest, Scraper, Tap};
+use stanchion_incident::ingest::{Scraper, Tap};
 use stanchion_incident::*;
 use stanchion_kernel::calls::{self, CallKind, Calls};
+use stanchion_kernel::sampling::{Outcome, SampledRequest};
 use stanchion_kernel::{Clock, Entropy, Timestamp};
 
 fn request(calls: Option<Calls>) -> SampledRequest {
@@ -19,7 +20,7 @@ fn request(calls: Option<Calls>) -> SampledRequest {
 #[test]
 fn the_sample_keeps_rare_requests_and_the_exact_count() {
     let tap = Tap::default();
-    let route = tap.route("GET /");
+    let route = tap.requests().route("GET /");
     for (count, milliseconds, outcome) in [
         (9_000, 1, Outcome::Success),
         (1, 900, Outcome::Success),
@@ -60,7 +61,8 @@ async fn calls_of_another_task_become_nested_spans() {
         .scope(async { tokio::spawn(calls::inherit(load)).await })
         .await
         .unwrap();
-    tap.route("GET /")
+    tap.requests()
+        .route("GET /")
         .record(Duration::from_micros(9), Outcome::Success, 0, || {
             request(Some(recorder))
         });

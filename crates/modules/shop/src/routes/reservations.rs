@@ -13,7 +13,7 @@ pub(crate) mod update;
 
 use axum::response::Response;
 use stanchion_catalog::normalize_sku;
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Uuid, calls};
 use stanchion_stock::{Invalid, Line, Lines, Reservation, StockError};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_web::auth::Caller;
@@ -63,7 +63,7 @@ fn checked(mut lines: Vec<Line>) -> Result<Lines, Problem> {
     let lines = Lines::new(lines)
         .map_err(|error| to_problem(StockError::Invalid(Invalid::Lines(error))))?;
     for sku in lines.skus() {
-        stanchion_kernel::calls::tag(stanchion_incident::Tag::Sku.attribute(), &sku);
+        calls::tag(calls::SKU_TAG, &sku);
     }
     Ok(lines)
 }
