@@ -226,3 +226,23 @@ async fn authenticator(host: &Host, config: &Config) -> anyhow::Result<Authentic
     let auth = Authenticator::open(&config.auth, keys, host.clock.clone()).await;
     auth.context("cannot use `auth.jwks`")
 }
+
+#[cfg(test)]
+mod tests {
+    use stanchion_jobs::{Kind, QueueName};
+
+    use super::*;
+
+    #[test]
+    fn callers_and_sources_may_enqueue_only_imports_of_images() {
+        let kinds = job_kinds();
+        let is_public = |&(kind, queue): &(&str, &str)| {
+            let kind = Kind::new(kind).unwrap();
+            kinds
+                .check_kind(&kind, &QueueName::new(queue).unwrap())
+                .is_ok()
+        };
+        let public: Vec<_> = kinds.names().filter(is_public).collect();
+        assert_eq!(public, [("image.import", "images")]);
+    }
+}

@@ -12,9 +12,9 @@ use stanchion_brokers::Message;
 use stanchion_jobs::{
     Job as _, JobId, Kind, NewJob, Priority, QueueName, Traceparent, Unique, UniqueScope,
 };
+use stanchion_jobs_api::image_import::ImportImage;
 use stanchion_jobs_api::{JobRequest, OwnKinds, PolicyInput};
 use stanchion_kernel::{Ids, Timestamp};
-use stanchion_shop::images::ImportImage;
 
 use crate::status::clip;
 use crate::{Format, SettingsError, SourceSection};

@@ -17,7 +17,7 @@ section! {
         /// Format of the messages: a job as for `POST /v1/jobs`, any JSON as the arguments of `kind`, or an S3 notification.
         format: Format = Format::Job, Choice(&["job", "json", "s3"]);
         /// Job queue. The default is the queue for `image.import`; other kinds need a different queue.
-        queue: String = stanchion_shop::images::IMPORT_QUEUE.to_owned(), Text;
+        queue: String = stanchion_jobs_api::image_import::IMPORT_QUEUE.to_owned(), Text;
         /// Priority of the jobs; 0 is the highest.
         priority: u8 = 4, Integer(0..=9);
         /// Job kinds that are allowed in messages with the format `job`.

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod api;
+pub mod image_import;
 mod intake;
 mod job_input;
 mod module;

@@ -28,6 +28,7 @@ use stanchion_catalog::{Catalog, LockedImages};
 use stanchion_guard::Switch;
 use stanchion_jobs::Jobs;
 use stanchion_jobs_api::OwnKind;
+use stanchion_jobs_api::image_import::ImportImage;
 use stanchion_kernel::Author;
 use stanchion_media::Key;
 use stanchion_store::objects::{Found, NotAKey, ObjectKey, Objects, ObjectsError, Wanted};
@@ -40,8 +41,6 @@ use download::Downloads;
 use lists::DownloadImage;
 use memory::MemoryBudget;
 
-pub use import::{IMPORT_QUEUE, ImportArgs, ImportFile, ImportImage};
-pub use inbox::is_ignored;
 pub use lists::StatedImages;
 pub(crate) use lists::{NewList, is_same_file, source_of};
 pub use render::{QUEUE, RenderArgs, RenderImage};

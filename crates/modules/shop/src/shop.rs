@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use axum::http::HeaderValue;
 use stanchion_jobs::{Handlers, QueueName};
+use stanchion_jobs_api::image_import::IMPORT_QUEUE;
 use stanchion_jobs_api::{JobsApi, Work};
 use stanchion_store::objects::ObjectsError;
 use stanchion_web::{Host, WaitSlots};
 
 use crate::error::ShopError;
-use crate::images::{IMPORT_QUEUE, ImageSettings, Images, QUEUE};
+use crate::images::{ImageSettings, Images, QUEUE};
 use crate::products::Products;
 use crate::products::shop_files::ShopFileQueue;
 use crate::sales::Sales;

@@ -2,7 +2,7 @@
 
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
-use stanchion_shop::images::{ImportArgs, ImportFile, is_ignored};
+use stanchion_jobs_api::image_import::{ImportArgs, ImportFile, is_ignored};
 
 /// Largest number of records in a notification. S3 sends one.
 const MAX_RECORDS: usize = 100;

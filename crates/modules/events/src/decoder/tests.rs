@@ -1,6 +1,8 @@
 use serde_json::{Value, json};
 use stanchion_jobs::RunAt;
+use stanchion_jobs_api::OwnKind;
 use stanchion_kernel::{Clock, Entropy};
+use stanchion_web::auth::Scope;
 
 use super::*;
 
@@ -9,10 +11,13 @@ fn decoder(section: Value) -> Result<Decoder, SettingsError> {
         "uploads",
         &serde_json::from_value(section).unwrap(),
         Some("s3://shop/in"),
-        [stanchion_shop::job_kinds(), crate::job_kinds()]
-            .into_iter()
-            .flatten()
-            .collect(),
+        [
+            vec![OwnKind::public::<ImportImage>(Scope::CatalogWrite)],
+            crate::job_kinds(),
+        ]
+        .into_iter()
+        .flatten()
+        .collect(),
     )
 }
 
@@ -51,7 +56,7 @@ fn mail() -> Decoder {
 fn no_source_enqueues_internal_jobs_or_jobs_without_a_worker() {
     for section in [
         json!({"queue": "mail", "kinds": ["mail", "message.invalid"]}),
-        json!({"queue": "renditions", "format": "json", "kind": "image.render"}),
+        json!({"queue": "mail", "format": "json", "kind": "message.invalid"}),
         json!({"queue": "stanchion.events", "kinds": ["mail"]}),
         json!({"queue": "mail", "format": "s3"}),
         json!({"queue": "mail"}),

@@ -1,83 +1,12 @@
 //! The job `image.import`, which adds a file from the inbox or from a URL to the product of a variant.
 
-use std::time::Duration;
-
-use serde::{Deserialize, Serialize};
 use stanchion_catalog::{ImageEdit, ImagePatch, LockedImages, Variant, check_sku, normalize_sku};
-use stanchion_jobs::{Backoff, Context, Failure, Jitter, Job, Policy, Weight};
+use stanchion_jobs::{Context, Failure};
+use stanchion_jobs_api::image_import::{ImportArgs, ImportFile, is_ignored};
 use stanchion_kernel::Uuid;
 
-use super::{Images, is_ignored};
+use super::Images;
 use crate::ShopError;
-
-/// Queue of [`ImportImage`].
-pub const IMPORT_QUEUE: &str = "images";
-
-/// Job that checks a file like an upload, renders it and adds it to a product. A second run finds the same image and changes nothing.
-#[derive(Clone, Copy, Debug)]
-pub struct ImportImage;
-
-/// Arguments of [`ImportImage`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ImportArgs {
-    /// SKU of a variant. The image is added to its product, and is linked to the variant if the product has several.
-    pub sku: String,
-    /// Location of the file.
-    #[serde(flatten, deserialize_with = "key_or_url")]
-    pub file: ImportFile,
-    /// Alternative text of the image.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub alt: Option<String>,
-    /// Position of the image; by default a file of the inbox is sorted by its name, and a download follows the other images.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub position: Option<i64>,
-}
-
-/// Location of the file of an [`ImportImage`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum ImportFile {
-    /// Key of the file, relative to the inbox.
-    Key(String),
-    /// Address of the file, with the scheme `http` or `https`.
-    Url(String),
-}
-
-fn key_or_url<'de, D: serde::Deserializer<'de>>(fields: D) -> Result<ImportFile, D::Error> {
-    ImportFile::deserialize(fields)
-        .map_err(|_| serde::de::Error::custom("`key` or `url` must be a string"))
-}
-
-impl Job for ImportImage {
-    const KIND: &'static str = "image.import";
-    type Args = ImportArgs;
-
-    fn queue() -> &'static str {
-        IMPORT_QUEUE
-    }
-
-    /// Retries for about a day, because files often arrive before their product.
-    fn policy() -> Policy {
-        Policy {
-            max_attempts: 200,
-            backoff: Backoff {
-                base: Duration::from_secs(1),
-                cap: Duration::from_mins(10),
-                jitter: Jitter::Equal,
-            },
-            ..Policy::default()
-        }
-    }
-
-    /// Nothing, because a job that waits for a slow host must not keep a rendering from starting. Slots and memory budgets bound it.
-    fn weight() -> Weight {
-        Weight {
-            cpu_millis: 0,
-            memory_bytes: 0,
-        }
-    }
-}
 
 impl Images {
     pub(super) async fn import(&self, args: ImportArgs, context: &Context) -> Result<(), Failure> {

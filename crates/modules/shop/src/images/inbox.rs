@@ -13,15 +13,15 @@ use std::time::Duration;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use stanchion_catalog::{ImageEdit, InboxFile, LockedImages, Variant};
 use stanchion_jobs::{Context, Failure, Job as _};
+use stanchion_jobs_api::image_import::ImportImage;
 use stanchion_kernel::Uuid;
 use stanchion_store::Tx;
 use stanchion_store::objects::{Inbox, ObjectsError};
 
 use self::folder::OldImage;
-pub use self::names::is_ignored;
 use super::import::{failure, link_if_several};
 use super::rendered::Rendered;
-use super::{Images, ImportImage, source_of};
+use super::{Images, source_of};
 use crate::ShopError;
 
 /// Largest number of files of a variant that have the same bytes.

@@ -12,13 +12,14 @@ use stanchion_catalog::{
     CatalogError, ImageEdit, ImageList, ImagePatch, ImportedImages, LockedImages,
 };
 use stanchion_jobs::{Failure, Job, JobId, JobsError, MAX_BULK, NewJob, Policy, State, Weight};
+use stanchion_jobs_api::image_import::{IMPORT_QUEUE, ImportImage};
 use stanchion_kernel::Uuid;
 
 use self::outdated::{Disposition, Outdated, outdated};
 pub(crate) use self::outdated::{is_same_file, source_of};
+use super::Images;
 use super::import::failure;
 use super::rendered::Rendered;
-use super::{IMPORT_QUEUE, Images, ImportImage};
 use crate::{Products, ShopError};
 
 /// Result of [`Products::state_images`].

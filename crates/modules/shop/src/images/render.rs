@@ -9,6 +9,7 @@ use stanchion_jobs::{
     Context, Failure, Handlers, InputHash, Invalid, Job, JobId, JobsError, NewJob, Policy,
     Priority, Traceparent, Weight,
 };
+use stanchion_jobs_api::image_import::ImportImage;
 use stanchion_kernel::Uuid;
 use stanchion_media::{ContentHash, Encoding, Key, RenderTask};
 use stanchion_store::objects::{ObjectKey, Objects, ObjectsError, Wanted};
@@ -18,7 +19,7 @@ use tracing::Instrument as _;
 
 use super::leftovers::RENDER_PREFIX;
 use super::sandbox::{self, RenderedFile};
-use super::{DownloadImage, Images, ImportImage, check, object_key};
+use super::{DownloadImage, Images, check, object_key};
 
 /// Queue for the jobs of images.
 pub const QUEUE: &str = "renditions";

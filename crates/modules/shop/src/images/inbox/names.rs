@@ -1,47 +1,4 @@
-//! File names in the inbox: their order, and those that are not meant to be images.
-
-/// Files and directories that operating systems, archivers and network drives create.
-const SYSTEM_NAMES: [&str; 7] = [
-    "thumbs.db",
-    "ehthumbs.db",
-    "desktop.ini",
-    "icon\r",
-    "__macosx",
-    "@eadir",
-    "$recycle.bin",
-];
-/// Endings of unfinished transfers, backups, metadata and directory markers.
-const ENDINGS: [&str; 9] = [
-    ".tmp",
-    ".part",
-    ".partial",
-    ".filepart",
-    ".crdownload",
-    ".!sync",
-    "~",
-    ":zone.identifier",
-    "_$folder$",
-];
-/// Marks of the losing side of a conflict, from Dropbox and Nextcloud, and from Syncthing.
-const CONFLICTS: [&str; 2] = ["conflicted copy", ".sync-conflict-"];
-
-/// Returns whether an object key belongs to a file that a desktop or a sync tool leaves behind, such as `.DS_Store`.
-pub fn is_ignored(key: &str) -> bool {
-    let key = key.to_lowercase();
-    let (directories, name) = key.rsplit_once('/').unwrap_or(("", &key));
-    // A SKU such as `.22-LR` is not a hidden directory.
-    let is_hidden = |directory: &str| {
-        directory
-            .strip_prefix('.')
-            .is_some_and(|rest| rest.starts_with(char::is_alphabetic))
-    };
-    name.starts_with('.')
-        || name.starts_with("~$")
-        || directories.split('/').any(is_hidden)
-        || key.split('/').any(|part| SYSTEM_NAMES.contains(&part))
-        || ENDINGS.iter().any(|ending| name.ends_with(ending))
-        || CONFLICTS.iter().any(|mark| name.contains(mark))
-}
+//! The order of file names in the inbox.
 
 /// Returns a value that sorts object keys as a file manager does: `2.jpg` before `10.jpg`, without regard to case.
 ///
@@ -78,16 +35,5 @@ mod tests {
             let is_before = natural_order(&pair[0]) < natural_order(&pair[1]);
             assert!(is_before, "{pair:?}");
         }
-    }
-
-    #[test]
-    fn only_files_of_tools_are_ignored() {
-        let ignored = ".DS_Store|A/.DS_Store|A/._front.jpg|A/Thumbs.db|A/desktop.ini|A/Icon\r|A/front.jpg.4c1a9f02.partial|\
-            A/~syncthing~front.jpg.tmp|A/~$list.xlsx|A/front.jpg~|A/front.jpg:Zone.Identifier|A_$folder$|__MACOSX/A/front.jpg|\
-            .stversions/A/front.jpg|A/@eaDir/front.jpg/SYNOPHOTO_THUMB_M.jpg|A/front (Ann's conflicted copy 2026-12-01).jpg|\
-            A/front.sync-conflict-20261201-101500-ABCDEFG.jpg";
-        assert_eq!(ignored.split('|').find(|name| !is_ignored(name)), None);
-        let kept = "A/front.jpg|A/front|A/notes.txt|A/spare.part.jpg|A/~1.jpg|.22-LR/box.jpg|A.tmp/1.jpg|../shop.db";
-        assert_eq!(kept.split('|').find(|name| is_ignored(name)), None);
     }
 }
