@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use clap::{CommandFactory as _, Parser, Subcommand};
+use stanchion_images::sandbox;
 use stanchion_kernel::settings::redact;
 use stanchion_ops::telemetry::Telemetry;
-use stanchion_shop::images::sandbox;
 
 use crate::commands::health::Target;
 use crate::commands::signals::until_signal;

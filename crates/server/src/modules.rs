@@ -9,15 +9,19 @@ use metrics_exporter_prometheus::PrometheusHandle;
 use stanchion_console::Console;
 use stanchion_events::{Events, Plan};
 use stanchion_guard::Switch;
+use stanchion_images::Images;
 use stanchion_incident::ingest::Tap;
+use stanchion_inventory::Inventory;
 use stanchion_jobs::LinkTrace;
 use stanchion_jobs_api::{JobsApi, OwnKinds, check_schedules};
 use stanchion_kernel::Clock;
 use stanchion_limiter::backend::Backend;
 use stanchion_limits_api::{LimitsApi, buckets};
+use stanchion_merchant::Merchant;
 use stanchion_ops::{Drill, Ops, OpsConfig};
 use stanchion_shop::{Shop, ShopSettings};
 use stanchion_store::{Migration, Migrations};
+use stanchion_storefront::Storefront;
 use stanchion_web::auth::Authenticator;
 use stanchion_web::keys::Keys;
 use stanchion_web::{AdoptContext, Api, Draining, Host, MiddlewareConfig, Module, Routers};
@@ -56,7 +60,7 @@ pub(crate) const OWN_MIGRATIONS: Migrations = Migrations {
 
 /// Returns the kinds of jobs that the binary runs itself.
 pub fn job_kinds() -> OwnKinds {
-    let kinds = [stanchion_shop::job_kinds(), stanchion_events::job_kinds()];
+    let kinds = [stanchion_images::job_kinds(), stanchion_events::job_kinds()];
     kinds.into_iter().flatten().collect()
 }
 
@@ -64,7 +68,10 @@ pub fn job_kinds() -> OwnKinds {
 pub fn api(modules: Option<&Modules>) -> Api {
     Api::default()
         .with(modules.map(|modules| &modules.jobs))
-        .with(modules.map(|modules| &modules.shop))
+        .with(modules.map(|modules| &modules.storefront))
+        .with(modules.map(|modules| &modules.images))
+        .with(modules.map(|modules| &modules.inventory))
+        .with(modules.map(|modules| &modules.merchant))
         .with(modules.map(|modules| &modules.limits))
         .with(modules.map(|modules| &modules.events))
         .with(modules.map(|modules| &modules.ops))
@@ -75,8 +82,16 @@ pub fn api(modules: Option<&Modules>) -> Api {
 pub struct Modules {
     /// Jobs and workers.
     pub jobs: Arc<JobsApi>,
-    /// Products, images and stock.
-    pub shop: Arc<Shop>,
+    /// The catalog and the stock, which the next four modules share.
+    pub shop: Shop,
+    /// Pages, lists, search and availability.
+    pub storefront: Arc<Storefront>,
+    /// Images of products.
+    pub images: Arc<Images>,
+    /// Stock and reservations.
+    pub inventory: Arc<Inventory>,
+    /// Writes to the catalog, imports and the history.
+    pub merchant: Arc<Merchant>,
     /// Rate limits.
     pub limits: Arc<LimitsApi>,
     /// Sources and webhooks.
@@ -141,15 +156,19 @@ impl Modules {
             format: openapi.clone(),
             ..config.shop()
         };
-        let shop = Shop::open(host, &jobs, settings)?;
+        let shop = Shop::open(host, settings)?;
+        let storefront = Storefront::open(&shop)?;
+        let images = Images::open(&shop, &storefront.cache, &jobs)?;
+        let inventory = Inventory::new(&shop);
+        let merchant = Merchant::new(&shop, &storefront.cache);
         let limits = LimitsApi::open(host, &config.limiter, startup.local_buckets).await?;
         let events = Events::open(host, &jobs, startup.events).await?;
-        let queues = shop.work()?.queues;
+        let queues = images.work()?.queues;
         let queues = queues.iter().flat_map(|queue| queue.as_str().parse());
         let queues: Vec<_> = queues.map(Switch::Queue).collect();
         let named = events.clone();
-        let cache = shop.products.cache().clone();
-        let search = shop.search.clone();
+        let cache = storefront.cache.clone();
+        let search = storefront.search.clone();
         let ops = OpsConfig {
             incident: config.incident.clone(),
             service_name: config.telemetry.service_name.clone(),
@@ -168,7 +187,11 @@ impl Modules {
         let console = Console::new(host, &config.console, config.media.base_url()?)?;
         Ok(Self {
             jobs,
-            shop: Arc::new(shop),
+            shop,
+            storefront: Arc::new(storefront),
+            images: Arc::new(images),
+            inventory: Arc::new(inventory),
+            merchant: Arc::new(merchant),
             limits: Arc::new(limits),
             events: Arc::new(events),
             ops: Arc::new(Ops::new(host, auth, openapi, ops)),
@@ -176,10 +199,13 @@ impl Modules {
         })
     }
 
-    fn all(&self) -> [&dyn Module; 6] {
+    fn all(&self) -> [&dyn Module; 9] {
         [
             &*self.jobs,
-            &*self.shop,
+            &*self.images,
+            &*self.storefront,
+            &*self.inventory,
+            &*self.merchant,
             &*self.limits,
             &*self.events,
             &*self.ops,
@@ -211,7 +237,7 @@ impl Modules {
         for module in self.all() {
             module.start().await?;
         }
-        self.jobs.start_embedded_worker(self.shop.work()?)
+        self.jobs.start_embedded_worker(self.images.work()?)
     }
 
     /// Saves state and returns leases. Call it after the background tasks have ended.

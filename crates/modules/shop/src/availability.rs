@@ -44,7 +44,7 @@ impl Availability {
 
 /// The stock rows of some SKUs, and the rows and statuses of their components.
 #[derive(Debug, Default)]
-pub(crate) struct Supply {
+pub struct Supply {
     rows: HashMap<String, StockRow>,
     /// The status and `track_stock` of each component.
     components: HashMap<String, (Status, bool)>,
@@ -52,7 +52,7 @@ pub(crate) struct Supply {
 
 impl Supply {
     /// Reads it with one statement, and with two more if there are bundles.
-    pub(crate) async fn read(
+    pub async fn read(
         catalog: &Catalog,
         stock: &Stock,
         skus: Vec<String>,
@@ -62,7 +62,7 @@ impl Supply {
     }
 
     /// Reads the components of the bundles among these rows, if there are any.
-    pub(crate) async fn with_components(
+    pub async fn with_components(
         catalog: &Catalog,
         stock: &Stock,
         mut rows: Vec<StockRow>,
@@ -89,12 +89,13 @@ impl Supply {
         Ok(Self { rows, components })
     }
 
-    pub(crate) fn row(&self, sku: &str) -> Option<&StockRow> {
+    /// Returns the stock of a SKU; `None` if it has never had any.
+    pub fn row(&self, sku: &str) -> Option<&StockRow> {
         self.rows.get(sku)
     }
 
     /// The components of a bundle with their statuses; none for another SKU.
-    pub(crate) fn components(&self, sku: &str) -> impl Iterator<Item = (&Line, Option<Status>)> {
+    pub fn components(&self, sku: &str) -> impl Iterator<Item = (&Line, Option<Status>)> {
         let components = self.row(sku).into_iter().flat_map(|row| &row.components);
         components.map(|component| {
             (
@@ -107,13 +108,13 @@ impl Supply {
     }
 
     /// Returns whether one unit of a variant can be ordered now.
-    pub(crate) fn exact(&self, variant: &VariantFields) -> Availability {
+    pub fn exact(&self, variant: &VariantFields) -> Availability {
         self.for_quantity(variant, 1, None)
     }
 
     /// Returns whether a new cart could reserve this quantity of a variant. It must be at most
     /// [`MAX_QUANTITY`](stanchion_stock::MAX_QUANTITY).
-    pub(crate) fn can_order(
+    pub fn can_order(
         &self,
         found: &FoundVariant,
         quantity: i64,
@@ -124,7 +125,7 @@ impl Supply {
     }
 
     /// Returns the level for a cart with this quantity. A cart that is restricted to a `location` cannot backorder.
-    pub(crate) fn for_quantity(
+    pub fn for_quantity(
         &self,
         variant: &VariantFields,
         quantity: i64,
@@ -155,7 +156,7 @@ impl Supply {
     }
 
     /// Returns the largest quantity that a new cart could hold; `None` if there is no limit.
-    pub(crate) fn offerable(&self, found: &FoundVariant) -> Option<i64> {
+    pub fn offerable(&self, found: &FoundVariant) -> Option<i64> {
         let variant = &found.variant.fields;
         if found.status() != Status::Active || self.has_archived_component(&variant.sku) {
             return Some(0);
@@ -167,7 +168,7 @@ impl Supply {
 
     /// Returns when a variant on backorder should be in stock again. A bundle waits for the last of its missing components, so it has no
     /// date unless each of them has one after `now`.
-    pub(crate) fn restock_expected_at(
+    pub fn restock_expected_at(
         &self,
         variant: &VariantFields,
         now: Timestamp,
@@ -185,13 +186,13 @@ impl Supply {
 
     /// Like [`Supply::exact`], but as if a bundle needed one unit of each component. It changes only when the feed announces a level, so
     /// that the cache and the search index can keep it.
-    pub(crate) fn announced(&self, sku: &str, track_stock: bool) -> Availability {
+    pub fn announced(&self, sku: &str, track_stock: bool) -> Availability {
         self.worst(sku, track_stock, |row, _| Availability::of(row))
     }
 
     /// Returns the number of complete bundles that the available units make up: 0 if a component is archived, and otherwise `None` if no
     /// component is counted.
-    pub(crate) fn available_bundles(&self, sku: &str) -> Option<i64> {
+    pub fn available_bundles(&self, sku: &str) -> Option<i64> {
         if self.has_archived_component(sku) {
             return Some(0);
         }

@@ -104,12 +104,12 @@ pub enum ShopError {
 
 impl ShopError {
     /// Whether the transaction was rolled back because of a deadlock, for example with an import.
-    pub(crate) fn is_conflict(&self) -> bool {
+    pub fn is_conflict(&self) -> bool {
         matches!(self.of_store(), Some(StoreError::Conflict(_)))
     }
 
     /// Whether another transaction has stored the same id or idempotency key.
-    pub(crate) fn is_duplicate(&self) -> bool {
+    pub fn is_duplicate(&self) -> bool {
         matches!(self.of_store(), Some(StoreError::Duplicate(_)))
     }
 
@@ -123,12 +123,12 @@ impl ShopError {
     }
 
     /// Whether the connection was lost during the commit.
-    pub(crate) fn is_lost(&self) -> bool {
+    pub fn is_lost(&self) -> bool {
         matches!(self.of_store(), Some(StoreError::CommitUnknown(_)))
     }
 
     /// Whether the present state of a product has rejected the write. The client then reads this state and tries again.
-    pub(crate) fn depends_on_state(&self) -> bool {
+    pub fn depends_on_state(&self) -> bool {
         matches!(
             self,
             Self::Catalog(
@@ -144,7 +144,8 @@ impl ShopError {
         )
     }
 
-    pub(crate) fn of_store(&self) -> Option<&StoreError> {
+    /// Returns the error of the database behind this one, if there is any.
+    pub fn of_store(&self) -> Option<&StoreError> {
         match self {
             Self::Catalog(CatalogError::Store(error))
             | Self::Stock(StockError::Store(error))

@@ -1,41 +1,24 @@
 #![doc = include_str!("../README.md")]
 
-mod audit;
+pub mod access;
 mod availability;
-mod catalog_cache;
 mod error;
-pub mod images;
-mod module;
-mod page;
-mod problems;
-mod products;
-mod routes;
-mod sales;
-mod search;
+pub mod extract;
+pub mod form;
+pub mod ndjson;
+pub mod problems;
 mod settings;
-mod sheet;
 mod shop;
 mod status_cache;
-mod stock_list;
-mod tasks;
+mod unmatched;
 
-pub use audit::audit;
-pub use availability::Availability;
-pub use catalog_cache::{
-    CachedList, CachedProduct, CatalogCache, Freshness, ListKey, Written, json,
-};
+pub use availability::{Availability, Supply};
 pub use error::{ShopError, UnservedLine};
-pub use images::{ImageSettings, Images, job_kinds};
 pub use problems::ShopProblem;
-pub use products::import::{Import, ImportFile, ImportInput};
-pub use products::shop_files::ShopFileQueue;
-pub use products::{Products, WriteOff};
-pub use sales::Sales;
-pub use search::Search;
 pub use settings::{
     CachePolicy, CacheSection, CatalogSection, MediaSection, SearchSection, ShopSettings,
     StockSection,
 };
-pub use sheet::export_sheet;
-pub use shop::Shop;
-pub use stanchion_cache::{Cached, InvalidAddress, Redis, RedisAddress, RedisConfig, Source};
+pub use shop::{ATTEMPTS, Shop};
+pub use status_cache::StatusCache;
+pub use unmatched::UnmatchedFilter;

@@ -79,172 +79,20 @@ problem_kinds! {
 }
 
 problem_sets! {
-    pub(crate) struct;
+    pub struct;
     /// Problems of reading the next page.
     PageProblems = [ProblemKind::INVALID_CURSOR];
-    /// Problems of a search.
-    SearchProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::SEARCH_DISABLED];
-    /// Problems of reading the change feed.
-    ChangeFeedProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::CURSOR_EXPIRED];
-    /// Problems of creating a product.
-    CreateProblems = [
-        ProblemKind::INVALID_JSON, ShopProblem::SKU_TAKEN, ShopProblem::SLUG_TAKEN, ProblemKind::IDEMPOTENCY_IN_PROGRESS,
-        ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
-        ShopProblem::OPTIONS_TAKEN, ShopProblem::BUNDLE_CONFLICT, ShopProblem::STOCK_CHANGED, ShopProblem::UNKNOWN_LOCATION,
-    ];
-    /// Problems of updating a product or a variant.
-    ChangeProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::SKU_TAKEN, ShopProblem::SLUG_TAKEN, ShopProblem::OPTIONS_TAKEN,
-        ShopProblem::TOO_MANY_VARIANTS, ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::PRECONDITION_REQUIRED, ShopProblem::PRODUCT_UNREADABLE,
-        ShopProblem::STOCK_CHANGED, ShopProblem::STOCK_RESERVED, ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT,
-        ShopProblem::UNKNOWN_LOCATION,
-    ];
-    /// Problems of getting a variant.
-    VariantProblems = [ProblemKind::NOT_FOUND, ShopProblem::PRODUCT_UNREADABLE];
-    /// Problems of deleting a variant.
-    DeleteVariantProblems = [
-        ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,
-        ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT, ProblemKind::VALIDATION, ShopProblem::PRODUCT_UNREADABLE,
-    ];
     /// Problems of getting or exporting products.
     ReadProblems = [ShopProblem::PRODUCT_UNREADABLE];
-    /// Problems of reading the history of a price, a product or an action.
-    HistoryProblems = [ProblemKind::NOT_FOUND, ProblemKind::INVALID_CURSOR];
-    /// Problems of getting or canceling an action.
-    ActionProblems = [ProblemKind::NOT_FOUND];
-    /// Problems of previewing a bulk change or an undo.
-    PreviewProblems = [
-        ProblemKind::INVALID_JSON, ShopProblem::ACTION_RUNNING, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ProblemKind::VALIDATION,
-    ];
-    /// Problems of starting a bulk change or an undo.
-    StartActionProblems = [
-        ProblemKind::INVALID_JSON, ShopProblem::ACTION_RUNNING, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::IDEMPOTENCY_KEY_REUSED,
-    ];
-    /// Problems of setting the shop's currency.
-    PutShopProblems = [
-        ProblemKind::INVALID_JSON, ShopProblem::CURRENCY_IN_USE, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ProblemKind::VALIDATION,
-    ];
-    /// Problems of dismissing a missed search.
-    SearchMissProblems = [ProblemKind::NOT_FOUND];
-    /// Problems of replacing the synonyms.
-    PutSynonymsProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ProblemKind::VALIDATION,
-    ];
-    /// Problems of deleting a product.
-    DeleteProblems = [
-        ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,
-        ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT,
-    ];
-    /// Problems of counting a view of a product.
-    ViewProblems = [ProblemKind::NOT_FOUND];
-    /// Problems of creating a reservation.
-    ReserveProblems = [
-        ProblemKind::INVALID_JSON, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ShopProblem::UNKNOWN_LOCATION,
-        ShopProblem::UNSELLABLE_LOCATION,
-    ];
-    /// Problems of changing a reservation.
-    AmendProblems = [
-        ProblemKind::INVALID_JSON, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::NOT_FOUND,
-        ShopProblem::RESERVATION_SETTLED, ProblemKind::PRECONDITION_FAILED, ShopProblem::MORE_THAN_RESERVED, ShopProblem::ALREADY_SHIPPED,
-        ShopProblem::UNKNOWN_LOCATION, ShopProblem::UNSELLABLE_LOCATION,
-    ];
-    /// Problems of confirming a reservation.
-    ConfirmProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RESERVATION_SETTLED, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::MORE_THAN_RESERVED,
-        ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED,
-    ];
-    /// Problems of fulfilling a reservation.
-    FulfillProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RESERVATION_SETTLED, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::MORE_THAN_RESERVED,
-        ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED,
-        ShopProblem::UNKNOWN_LOCATION, ShopProblem::UNSELLABLE_LOCATION,
-    ];
-    /// Problems of recording a return.
-    ReturnProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ProblemKind::VALIDATION, ShopProblem::MORE_THAN_SHIPPED, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
-        ShopProblem::NOT_RESTOCKABLE, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ShopProblem::UNKNOWN_LOCATION,
-    ];
-    /// Problems of taking back a shipment.
-    UnfulfillProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ProblemKind::VALIDATION, ShopProblem::MORE_THAN_SHIPPED, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
-        ShopProblem::NOT_RESTOCKABLE, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ShopProblem::UNKNOWN_LOCATION,
-        ShopProblem::UNSELLABLE_LOCATION, ShopProblem::RESERVATION_SETTLED,
-    ];
-    /// Problems of giving up a cart.
-    ExpireProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED, ShopProblem::STOCK_CONTENDED,
-    ];
-    /// Problems of releasing a reservation.
-    ReleaseProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RESERVATION_SETTLED, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
-        ShopProblem::STOCK_CONTENDED,
-    ];
-    /// Problems of changing a stock level.
-    StockProblems = [
-        ProblemKind::INVALID_JSON, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ProblemKind::PRECONDITION_FAILED,
-        ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
-        ShopProblem::UNKNOWN_SKU, ShopProblem::UNKNOWN_LOCATION, ShopProblem::BUNDLE_CONFLICT,
-    ];
-    /// Problems of changing the settings of a stock level.
-    StockSettingsProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::BUNDLE_CONFLICT, ProblemKind::PRECONDITION_FAILED,
-        ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
-    ];
-    /// Problems of setting the default low-stock threshold.
-    PutStockSettingsProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
-    ];
-    /// Problems of getting a location.
-    LocationProblems = [ProblemKind::NOT_FOUND];
-    /// Problems of creating or replacing a location.
-    PutLocationProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::TOO_MANY_LOCATIONS, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::LOCATION_IN_USE,
-    ];
-    /// Problems of deleting a location.
-    DeleteLocationProblems = [ProblemKind::NOT_FOUND, ShopProblem::LOCATION_IN_USE];
-    /// Problems of uploading an image.
-    ImageProblems = [
-        ProblemKind::NOT_FOUND, ShopProblem::TOO_MANY_IMAGES, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ShopProblem::BAD_IMAGE, ProblemKind::VALIDATION, ProblemKind::INVALID_JSON, ShopProblem::PRODUCT_UNREADABLE,
-    ];
     /// Problems of changing an image or a category.
     EditProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ProblemKind::VALIDATION,
     ];
-    /// Problems of getting a category.
-    CategoryProblems = [ProblemKind::NOT_FOUND];
-    /// Problems of deleting a category.
-    DeleteCategoryProblems = [ProblemKind::NOT_FOUND, ShopProblem::CATEGORY_IN_USE];
-    /// Problems of getting or deleting an image.
-    ImageNameProblems = [ProblemKind::NOT_FOUND];
-    /// Problems of downloading a rendition.
-    MediaProblems = [ProblemKind::NOT_FOUND, ProblemKind::RANGE_NOT_SATISFIABLE];
-    /// Problems of a stream of counts as a whole.
-    CountProblems = [
-        ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ProblemKind::IDEMPOTENCY_KEY_REUSED,
-    ];
-    /// Problems of an import as a whole.
-    ImportProblems = [ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE];
 }
 
 /// Converts an error of one of the libraries of the shop.
-pub(crate) fn to_problem(error: impl Into<ShopError>) -> Problem {
+pub fn to_problem(error: impl Into<ShopError>) -> Problem {
     error.into().into()
 }
 
@@ -313,7 +161,8 @@ fn from_media(error: &MediaError) -> Problem {
     Problem::new(kind).detail(error.to_string())
 }
 
-pub(crate) fn from_file(error: &std::io::Error) -> Problem {
+/// Converts an error of the directory for uploads.
+pub fn from_file(error: &std::io::Error) -> Problem {
     tracing::warn!(%error, "cannot write an uploaded file");
     match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
@@ -346,7 +195,7 @@ fn from_objects(error: ObjectsError) -> Problem {
 }
 
 /// Converts an error of the catalog.
-pub(crate) fn from_catalog(error: &CatalogError) -> Problem {
+pub fn from_catalog(error: &CatalogError) -> Problem {
     match error {
         CatalogError::NotFound => Problem::new(ProblemKind::NOT_FOUND),
         CatalogError::Changed { version } => Problem::new(ProblemKind::PRECONDITION_FAILED)
@@ -435,7 +284,7 @@ fn from_stock(error: StockError) -> Problem {
 }
 
 /// Converts an error of a new or changed reservation. A draft is an unknown SKU, unless the caller `sees_drafts`.
-pub(crate) fn of_reservation(error: ShopError, sees_drafts: bool) -> Problem {
+pub fn of_reservation(error: ShopError, sees_drafts: bool) -> Problem {
     let ShopError::Unserved(lines) = &error else {
         return error.into();
     };

@@ -1,108 +1,164 @@
-//! The services of the module.
+//! The catalog and the stock of a process.
 
+mod bulk_work;
+
+use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::HeaderValue;
-use stanchion_jobs::{Handlers, QueueName};
-use stanchion_jobs_api::image_import::IMPORT_QUEUE;
-use stanchion_jobs_api::{JobsApi, Work};
-use stanchion_store::objects::ObjectsError;
-use stanchion_web::{Host, WaitSlots};
+use stanchion_catalog::history::{Action, ActionKind};
+use stanchion_catalog::{Catalog, CatalogError, Status, UNTRACKED_POSTGRES, UNTRACKED_SQLITE};
+use stanchion_guard::Switch;
+use stanchion_kernel::Author;
+use stanchion_stock::{Locations, Stock, StockConfig, UncountedSkus};
+use stanchion_store::{StoreError, Tx};
+use stanchion_web::Host;
+use stanchion_web::guard::SwitchedOff;
 
-use crate::error::ShopError;
-use crate::images::{ImageSettings, Images, QUEUE};
-use crate::products::Products;
-use crate::products::shop_files::ShopFileQueue;
-use crate::sales::Sales;
-use crate::search::Search;
-use crate::settings::ShopSettings;
-use crate::tasks;
+use crate::{ShopSettings, StatusCache};
 
-/// Timeout for the check of the object store at the start.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
-/// Largest number of requests that wait for changes.
-const MAX_WAITING: usize = 256;
+/// Largest number of attempts at a transaction.
+pub const ATTEMPTS: u32 = 5;
 
-/// The shop of a server or a worker.
+/// The catalog and the stock, which a process opens once and hands to each module. Cheap to clone.
+#[derive(Clone, Debug)]
 pub struct Shop {
-    /// Products, with their cache and their stock.
-    pub products: Products,
-    /// Changes of stock and reservations.
-    pub sales: Sales,
-    /// The search index.
-    pub search: Search,
-    /// Images of products.
-    pub images: Images,
-    pub(crate) host: Host,
-    pub(crate) settings: ShopSettings,
-    /// `Cache-Control` of responses that anyone may read.
-    pub(crate) public_caching: HeaderValue,
-    /// One slot for each request that waits for changes.
-    pub(crate) waiting_for_changes: WaitSlots,
-    /// CSV files that wait for their import.
-    pub(crate) shop_files: ShopFileQueue,
+    shared: Arc<Shared>,
+    catalog: Arc<Catalog>,
+    stock: Stock,
+}
+
+/// The parts that do not depend on the author.
+#[derive(Debug)]
+struct Shared {
+    host: Host,
+    settings: ShopSettings,
+    locations: Locations,
+    statuses: StatusCache,
 }
 
 impl Shop {
-    /// Opens the shop, and creates the directory for temporary files.
+    /// Opens the catalog and the stock.
     ///
     /// # Errors
-    /// If `[media]` or `[cache]` cannot be used.
-    pub fn open(host: &Host, jobs: &JobsApi, settings: ShopSettings) -> anyhow::Result<Self> {
-        let products = Products::new(host, &settings)?;
-        let objects = settings.media.objects(&host.store)?;
-        settings.media.create_directory()?;
-        settings.media.check_directory()?;
-        let mut images = ImageSettings::new(&settings.media, jobs.settings().memory_mb << 20)?;
-        // Slow hosts leave half of the worker to rendering.
-        let half = jobs.settings().concurrency.div_ceil(2);
-        images.download_slots = images.download_slots.min(half);
-        let max_age = host.http.product_max_age_seconds;
-        let stale = settings.cache.stale_if_error_seconds;
-        Ok(Self {
-            images: Images::new(&products, jobs.jobs.clone(), objects, images),
-            sales: Sales::new(products.clone()),
-            search: Search::new(&products, &settings)?,
-            products,
+    /// If `media.public_url` is invalid.
+    pub fn open(host: &Host, settings: ShopSettings) -> anyhow::Result<Self> {
+        let store = &host.store;
+        let base_url = settings.media.base_url()?;
+        let catalog = Catalog::new(store, host.ids.clone()).with_public_url(base_url);
+        let stock = StockConfig {
+            keep_outcomes: Duration::from_secs(host.http.idempotency_retention_seconds),
+            uncounted: Some(UncountedSkus {
+                sqlite: UNTRACKED_SQLITE,
+                postgres: UNTRACKED_POSTGRES,
+            }),
+            ..settings.stock.config()
+        };
+        let stock = Stock::new(
+            store,
+            host.ids.clone(),
+            store.clock().clone(),
+            host.entropy.clone(),
+            stock,
+        );
+        let shared = Shared {
             host: host.clone(),
             settings,
-            public_caching: format!("public, max-age={max_age}, stale-if-error={stale}")
-                .try_into()?,
-            waiting_for_changes: WaitSlots::new(MAX_WAITING),
-            shop_files: ShopFileQueue::default(),
+            locations: Locations::new(store),
+            statuses: StatusCache::new(host.clock.clone()),
+        };
+        Ok(Self {
+            shared: Arc::new(shared),
+            catalog: Arc::new(catalog),
+            stock,
         })
     }
 
-    /// Returns the job handlers of the shop with their queues.
-    ///
-    /// # Errors
-    /// If the name of a kind or a queue is invalid.
-    pub fn work(&self) -> anyhow::Result<Work> {
-        Ok(Work {
-            handlers: self.images.handlers(Handlers::new())?,
-            queues: vec![QueueName::new(QUEUE)?, QueueName::new(IMPORT_QUEUE)?],
-        })
+    /// Returns a handle whose writes are recorded as one new action by this author, who is also named in their stock movements.
+    #[must_use]
+    pub fn new_action(&self, kind: ActionKind, author: Author) -> Self {
+        let id = self.shared.host.ids.next();
+        self.acting(Action { id, kind, author })
     }
 
-    /// Starts the background tasks of every process that uses the object store: servers and separate workers.
-    ///
-    /// # Errors
-    /// If `media.store` is not the store of the other servers. An unavailable store is no error.
-    pub async fn start_media(&self) -> anyhow::Result<()> {
-        let claimed = tokio::time::timeout(CHECK_TIMEOUT, self.images.claim()).await;
-        // Background tasks report other errors.
-        if let Ok(Err(error @ ShopError::Objects(ObjectsError::OtherStore))) = claimed {
-            return Err(error.into());
+    /// Returns a handle whose writes are recorded as a part of this action.
+    #[must_use]
+    pub fn acting(&self, action: Action) -> Self {
+        Self {
+            shared: Arc::clone(&self.shared),
+            stock: self.stock.with_author(action.author.clone()),
+            catalog: Arc::new(self.catalog.acting(action)),
         }
-        tasks::start_media(&self.host.background, &self.images);
-        Ok(())
     }
 
-    /// Starts the task that keeps the cache up to date, and loads popular products. Until then all reads use the database.
+    /// Returns the parts of the process that all modules share.
+    pub fn host(&self) -> &Host {
+        &self.shared.host
+    }
+
+    /// Returns the settings.
+    pub fn settings(&self) -> &ShopSettings {
+        &self.shared.settings
+    }
+
+    /// Returns the catalog, for reads that bypass the cache. A write to it neither obeys `read-only` nor waits for the cache.
+    pub fn catalog(&self) -> &Catalog {
+        &self.catalog
+    }
+
+    /// Returns the stock, for reads. `Sales` of the module `inventory` changes it.
+    pub fn stock(&self) -> &Stock {
+        &self.stock
+    }
+
+    /// Returns the locations of the stock.
+    pub fn locations(&self) -> &Locations {
+        &self.shared.locations
+    }
+
+    /// Checks the switch `read-only`, for a caller that writes to the catalog or the stock directly.
     ///
     /// # Errors
-    /// If the cache would be larger than the memory of this machine.
-    pub async fn start_cache(&self) -> anyhow::Result<()> {
-        tasks::cache::start(&self.host, self.products.cache(), &self.settings.cache).await
+    /// If it is enabled.
+    pub fn check_writable(&self) -> Result<(), SwitchedOff> {
+        self.shared.host.guard.require_default(&Switch::ReadOnly)
+    }
+
+    /// Returns the status of each SKU as [`Catalog::statuses`] does. An active one may be up to 500 ms old.
+    pub async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError> {
+        if let Some(statuses) = self.shared.statuses.get(skus) {
+            return Ok(statuses);
+        }
+        let statuses = self.catalog.statuses(skus).await?;
+        self.shared.statuses.put(skus, &statuses);
+        Ok(statuses)
+    }
+
+    /// Returns the cache behind [`Shop::statuses`].
+    pub fn status_cache(&self) -> &StatusCache {
+        &self.shared.statuses
+    }
+
+    /// Begins a transaction that changes stock.
+    pub async fn begin(&self) -> Result<Tx, StoreError> {
+        self.within_deadline(self.shared.host.store.begin()).await
+    }
+
+    /// Like [`Shop::begin`], for a transaction that starts with a lock, which saves a round trip.
+    pub async fn begin_with_reads(&self) -> Result<Tx, StoreError> {
+        let store = &self.shared.host.store;
+        // Behind a pooler it is `BEGIN` that waits for a connection, so it has to be within the deadline.
+        if store.config().pooler {
+            return self.begin().await;
+        }
+        self.within_deadline(store.begin_with_reads()).await
+    }
+
+    async fn within_deadline(
+        &self,
+        begin: impl Future<Output = Result<Tx, StoreError>>,
+    ) -> Result<Tx, StoreError> {
+        let begin = tokio::time::timeout(self.stock.config().deadline, begin);
+        let busy = || StoreError::Busy("timed out waiting for other changes");
+        begin.await.unwrap_or_else(|_| Err(busy()))
     }
 }

@@ -13,7 +13,7 @@ const MAX_SKUS: usize = 10_000;
 /// Cache of variant statuses by SKU, so that a popular product does not need a catalog query for each reservation. Only variants that
 /// are for sale are cached, so that one can be sold as soon as it is created, enabled or activated.
 #[derive(Debug)]
-pub(crate) struct StatusCache {
+pub struct StatusCache {
     clock: Clock,
     by_sku: Mutex<HashMap<String, (Duration, Status)>>,
 }
@@ -25,7 +25,7 @@ impl StatusCache {
     }
 
     /// Returns the statuses if all of them are cached.
-    pub(crate) fn get(&self, skus: &[&str]) -> Option<Vec<Option<Status>>> {
+    pub fn get(&self, skus: &[&str]) -> Option<Vec<Option<Status>>> {
         let now = self.clock.monotonic();
         let by_sku = self.by_sku.lock().unwrap_or_else(PoisonError::into_inner);
         let cached = skus.iter().map(|sku| {
@@ -36,14 +36,15 @@ impl StatusCache {
     }
 
     /// Removes SKUs whose product has changed.
-    pub(crate) fn remove<'a>(&self, skus: impl Iterator<Item = &'a str>) {
+    pub fn remove<'a>(&self, skus: impl Iterator<Item = &'a str>) {
         let mut by_sku = self.by_sku.lock().unwrap_or_else(PoisonError::into_inner);
         for sku in skus {
             by_sku.remove(sku);
         }
     }
 
-    pub(crate) fn put(&self, skus: &[&str], statuses: &[Option<Status>]) {
+    /// Remembers the SKUs that are for sale. `statuses` has the order of `skus`.
+    pub fn put(&self, skus: &[&str], statuses: &[Option<Status>]) {
         let now = self.clock.monotonic();
         let mut by_sku = self.by_sku.lock().unwrap_or_else(PoisonError::into_inner);
         if by_sku.len() + skus.len() > MAX_SKUS {

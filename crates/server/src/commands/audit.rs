@@ -26,7 +26,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let store = database::open(session).await?;
     let catalog = session.catalog(&store);
     let stock = session.stock(&store);
-    let findings = stanchion_shop::audit(&catalog, &stock, arguments.limit).await?;
+    let findings = stanchion_inventory::audit(&catalog, &stock, arguments.limit).await?;
     for finding in &findings {
         if arguments.json {
             print_json(finding)?;

@@ -4,7 +4,7 @@ use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use serde_json::{Map, Value, json};
 use stanchion_kernel::Uuid;
-use stanchion_shop::CatalogCache;
+use stanchion_storefront::CatalogCache;
 use stanchion_web::HttpConfig;
 
 use super::serve::{own_url, reachable};

@@ -8,15 +8,16 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use stanchion_events::Plan;
+use stanchion_images::ImageSettings;
+use stanchion_images::sandbox;
 use stanchion_kernel::settings::variables;
 use stanchion_kernel::temporary;
 use stanchion_limiter::backend::{FailoverStatus, Promise};
 use stanchion_limits_api::{BackendWord, buckets};
-use stanchion_shop::images::sandbox;
-use stanchion_shop::{ImageSettings, Redis};
 use stanchion_store::objects::{Objects, ObjectsError, place};
 use stanchion_store::postgres::query_as;
 use stanchion_store::{Backend, Store, StoreError};
+use stanchion_storefront::Redis;
 use tokio::time::timeout;
 
 use super::{Session, print};

@@ -10,7 +10,7 @@ use futures_util::stream::BoxStream;
 use stanchion_catalog::{Audience, CatalogError};
 use stanchion_importer::{ExportOptions, export};
 use stanchion_kernel::AtomicFile;
-use stanchion_shop::export_sheet;
+use stanchion_merchant::export_sheet;
 use stanchion_stock::Locations;
 
 use super::Session;

@@ -13,8 +13,10 @@ use stanchion_importer::{
     ImportEvent, ImportFailure, ImportOptions, ImportReport, ImportedStock, Missing,
 };
 use stanchion_kernel::Author;
-use stanchion_shop::{Import, ImportFile, ImportInput, Products, ShopFileQueue};
+use stanchion_merchant::{Import, ImportFile, ImportInput, Products, ShopFileQueue};
+use stanchion_shop::Shop;
 use stanchion_store::StoreError;
+use stanchion_storefront::CatalogCache;
 use tokio::sync::mpsc;
 use tokio_util::io::InspectReader;
 
@@ -138,7 +140,8 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         None if arguments.dry_run => database::open_or_temporary(session).await?,
         None => (database::create(session).await?, None),
     };
-    let products = Products::new(&session.host(store, "import").await?, &settings)?;
+    let shop = Shop::open(&session.host(store, "import").await?, settings)?;
+    let products = Products::new(&shop, &CatalogCache::open(&shop)?);
     let (sender, events) = mpsc::channel(EVENTS);
     let progress = Progress::start(&session.clock, size.filter(|_| import.is_streamed()));
     let author = Author {

@@ -83,7 +83,7 @@ async fn serve(
         let role = listening.address.to_string();
         let host = Host::open(store, config.host(role), stop.clone()).await?;
         let modules = Modules::open(opened.insert(host.clone()), config, startup).await?;
-        let products = &modules.shop.products;
+        let products = &modules.merchant.products;
         let keys = modules.ops.auth.keys();
         let key = if is_demo {
             Some(demo::fill::prepare(&host.store, products, keys).await?)
@@ -150,12 +150,12 @@ fn start_demo(
         );
     }
     let shop = &modules.shop;
-    let images = demo::images::add(shop.products.catalog().clone(), shop.images.clone());
+    let images = demo::images::add(shop.catalog().clone(), (*modules.images).clone());
     tokio::spawn(host.stop.clone().run_until_cancelled_owned(images));
     let drills = Drills {
         router: routers.public.clone(),
         store: host.store.clone(),
-        stock: shop.products.stock().clone(),
+        stock: shop.stock().clone(),
         keys: modules.ops.auth.keys().clone(),
     };
     tokio::spawn(

@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
+use stanchion_images::Images;
 use stanchion_jobs::fleet::{Fleet, end_with_parent};
 use stanchion_jobs_api::{Duty, JobsApi, Work};
 use stanchion_ops::telemetry::Telemetry;
 use stanchion_ops::{metrics_router, observe_process, worker_probes};
 use stanchion_shop::Shop;
+use stanchion_storefront::CatalogCache;
 use stanchion_web::{Draining, Host, HttpConfig, Listener, Module as _};
 use tokio_util::sync::CancellationToken;
 
@@ -79,7 +81,7 @@ pub(crate) async fn run(
     let Some(started) = stop.run_until_cancelled(start).await else {
         return Ok(stop_during_start(opened).await);
     };
-    let (host, jobs, shop) = started?;
+    let (host, jobs, images) = started?;
     print(greeting(&arguments, listener.as_ref())?)?;
     // Metrics stay readable until the last job has ended.
     let ended = CancellationToken::new();
@@ -92,7 +94,7 @@ pub(crate) async fn run(
     };
     let working = async {
         let _ended = ended.clone().drop_guard();
-        work(&arguments, session, &jobs, shop.work()?).await
+        work(&arguments, session, &jobs, images.work()?).await
     };
     let (worked, ()) = tokio::join!(working, metrics);
     // Background tasks must also end if the worker failed before a signal.
@@ -108,7 +110,7 @@ async fn start(
     telemetry: &Telemetry,
     stop: CancellationToken,
     opened: &mut Option<Host>,
-) -> anyhow::Result<(Host, JobsApi, Shop)> {
+) -> anyhow::Result<(Host, JobsApi, Images)> {
     check::warn_without_sandbox().await;
     let store = database::open(session).await?;
     database::check_access(&store).await?;
@@ -117,10 +119,11 @@ async fn start(
     let host = Host::open(store, config.host(role), stop).await?;
     *opened = Some(host.clone());
     let jobs = JobsApi::new(&host, &config.jobs, job_kinds(), telemetry.adopt_job());
-    let shop = Shop::open(&host, &jobs, config.shop())?;
-    shop.start_media().await?;
+    let shop = Shop::open(&host, config.shop())?;
+    let images = Images::open(&shop, &CatalogCache::open(&shop)?, &jobs)?;
+    images.start_media().await?;
     observe_process(&host, telemetry.metrics(), config.directories());
-    Ok((host, jobs, shop))
+    Ok((host, jobs, images))
 }
 
 async fn work(

@@ -8,8 +8,10 @@ use futures_util::future::try_join_all;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};
 use stanchion_catalog::{Catalog, CatalogError, CategoryEdit, ProductInput, View};
+use stanchion_inventory::Sales;
 use stanchion_kernel::{Entropy, Uuid};
-use stanchion_shop::{Products, Sales, ShopError};
+use stanchion_merchant::Products;
+use stanchion_shop::{Shop, ShopError};
 use stanchion_stock::{
     Adjust, Configure, Confirm, DEFAULT_LOCATION, Invalid, Line, Lines, LocationEdit, Refusal,
     ReservationFilter, Reserve, Stock, StockError, Transfer,
@@ -56,11 +58,11 @@ pub(crate) async fn prepare(
     let mut scopes = Scope::ALL.map(|scope| scope.to_string()).to_vec();
     if is_new {
         ensure!(
-            may_fill(products.catalog()).await?,
+            may_fill(products.shop().catalog()).await?,
             "cannot start a demo: the database has products and was not created as a demo; leave out `--demo`, or \
              start in an empty directory"
         );
-        if let Err(error) = products.check_writable() {
+        if let Err(error) = products.shop().check_writable() {
             tracing::warn!(%error, "cannot fill the demo catalog");
             return Ok((new_key(keys, scopes).await?, false));
         }
@@ -75,7 +77,8 @@ pub(crate) async fn prepare(
 }
 
 /// Each step skips what an earlier attempt has done, so it can be repeated on a busy machine.
-async fn fill(store: &Store, shop: &Products) -> anyhow::Result<()> {
+async fn fill(store: &Store, writes: &Products) -> anyhow::Result<()> {
+    let shop = writes.shop();
     let catalog = shop.catalog();
     // The amounts are made up, so they can be in any currency that the shop has already chosen.
     let currency = catalog.currency().await?;
@@ -99,7 +102,7 @@ async fn fill(store: &Store, shop: &Products) -> anyhow::Result<()> {
     shop.retry_while_busy(|| add_orders(shop.stock(), &variants))
         .await
         .context("cannot add the demo orders")?;
-    shop.retry_while_busy(|| add_bundle(shop, currency))
+    shop.retry_while_busy(|| add_bundle(writes, currency))
         .await
         .context("cannot add the demo bundle")?;
     shop.retry_while_busy(|| add_prior_prices(store))
@@ -160,7 +163,7 @@ async fn ids_of(catalog: &Catalog, products: Vec<&Product>) -> Result<Vec<Uuid>,
     Ok(found.copied().collect())
 }
 
-async fn add_locations(shop: &Products) -> Result<(), ShopError> {
+async fn add_locations(shop: &Shop) -> Result<(), ShopError> {
     for (code, name, priority) in [(DEFAULT_LOCATION, "Warehouse", 0), (STORE, "City store", 1)] {
         let code = code.to_owned();
         let name = name.to_owned();
@@ -177,14 +180,14 @@ async fn add_locations(shop: &Products) -> Result<(), ShopError> {
     Ok(())
 }
 
-async fn add_bundle(shop: &Products, currency: &str) -> Result<(), ShopError> {
+async fn add_bundle(products: &Products, currency: &str) -> Result<(), ShopError> {
     let (bundle, parts) = demo::bundle();
     let mut bundle = json!(bundle);
     bundle["variants"][0]["components"] = parts
         .iter()
         .map(|sku| json!({"sku": sku, "quantity": 1}))
         .collect();
-    match shop.create(to_input(bundle, currency)?).await {
+    match products.create(to_input(bundle, currency)?).await {
         Ok(_)
         | Err(ShopError::Catalog(CatalogError::SkuTaken { .. } | CatalogError::SlugTaken { .. })) => {
             Ok(())
@@ -246,7 +249,7 @@ enum Fate {
 }
 
 /// Adds 20 to 219 units of each SKU that has no stock movement yet.
-async fn add_stock(shop: &Products, variants: &[(&Product, &Variant)]) -> Result<(), ShopError> {
+async fn add_stock(shop: &Shop, variants: &[(&Product, &Variant)]) -> Result<(), ShopError> {
     let amounts = Entropy::seeded(demo::SEED);
     let stocked = variants
         .iter()
@@ -377,7 +380,7 @@ async fn stock_sku(
 }
 
 /// Counts views of products. The second product has half as many as the first one, and the third product a third.
-async fn view(shop: &Products, products: Vec<&Product>) -> anyhow::Result<()> {
+async fn view(shop: &Shop, products: Vec<&Product>) -> anyhow::Result<()> {
     let catalog = shop.catalog();
     let views = ids_of(catalog, products).await?.into_iter().enumerate();
     let views = views.flat_map(|(rank, product)| {

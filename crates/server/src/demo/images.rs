@@ -2,9 +2,9 @@
 
 use anyhow::Context as _;
 use stanchion_catalog::{Catalog, CatalogError};
+use stanchion_images::Images;
 use stanchion_kernel::Uuid;
 use stanchion_media::demo::illustration;
-use stanchion_shop::Images;
 
 use crate::demo;
 

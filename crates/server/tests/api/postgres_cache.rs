@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_shop::{CacheSection, CatalogCache};
+use stanchion_shop::CacheSection;
+use stanchion_storefront::CatalogCache;
 use stanchion_testkit::{Postgres, TempDir, eventually};
 use stanchion_web::auth::Scope;
 

@@ -7,8 +7,8 @@ use reqwest::{Method, StatusCode};
 use serde_json::json;
 use sqlx::{Connection as _, Executor as _, PgConnection};
 use stanchion_catalog::Catalog;
+use stanchion_inventory::Sales;
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_shop::Sales;
 use stanchion_stock::{Adjust, Count};
 use stanchion_testkit::{PgBouncer, Postgres, assert_contains, eventually, within};
 use stanchion_web::auth::Scope;
@@ -70,7 +70,7 @@ async fn a_stock_change_keeps_its_deadline_while_the_pooler_has_no_server() {
         ..Options::with_timeouts(Timeouts::Default)
     };
     let world = World::over(&url, options).await;
-    let sales = Sales::new(world.products.clone());
+    let sales = Sales::new(world.products.shop().clone());
     let _takes_the_only_server = world.store.begin().await.unwrap();
 
     let adjusted = within("the adjustment", SOON, sales.adjust(Adjust::new("A", 1))).await;

@@ -2,7 +2,7 @@
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_shop::CatalogCache;
+use stanchion_storefront::CatalogCache;
 use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 

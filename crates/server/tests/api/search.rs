@@ -376,7 +376,7 @@ async fn a_cursor_continues_on_another_server_and_popularity_reaches_it() {
     );
     assert_eq!(other.request(Method::POST, &views).status().await, 204);
     other.catalog.update_popularity().await.unwrap();
-    stanchion_shop::CatalogCache::purge_lists(&other.store)
+    stanchion_storefront::CatalogCache::purge_lists(&other.store)
         .await
         .unwrap();
     assert_eq!(shop.skus("sort=popular").await, ["A-1", "B-1"]);

@@ -18,9 +18,11 @@ use stanchion_limiter::Limiter;
 use stanchion_limiter::backend::{Memory, MemoryConfig, Shadow};
 use stanchion_limiter::registry::Registry;
 use stanchion_limits_api::BackendWord;
-use stanchion_shop::{CacheSection, CatalogCache, Products};
+use stanchion_merchant::Products;
+use stanchion_shop::CacheSection;
 use stanchion_stock::Stock;
 use stanchion_store::{Store, StoreConfig};
+use stanchion_storefront::CatalogCache;
 use stanchion_testkit::{
     Database, GENEROUS_TIMEOUTS, Postgres, SqliteFile, TempDir, eventually, http_builder,
 };
@@ -198,23 +200,23 @@ impl World {
         if options.caches_keys {
             modules.ops.auth.follow_in(&host.background);
         }
-        modules.shop.start_cache().await.unwrap();
-        modules.shop.search.start().await;
+        modules.storefront.start_cache().await.unwrap();
+        modules.storefront.search.start().await;
         let routers = modules.routers(None).unwrap();
         Self {
             served: Some(tokio::spawn(listener.serve(routers.public, stop.clone()))),
             address,
             client: client().build().unwrap(),
             store,
-            products: modules.shop.products.clone(),
-            catalog: modules.shop.products.catalog().clone(),
+            products: modules.merchant.products.clone(),
+            catalog: modules.shop.catalog().clone(),
             keys: modules.ops.auth.keys().clone(),
-            stock: modules.shop.products.stock().clone(),
+            stock: modules.shop.stock().clone(),
             job_store: modules.jobs.jobs.job_store().clone(),
             jobs: modules.jobs.clone(),
             limits: modules.limits.registry.clone(),
             guard: host.guard,
-            cache: modules.shop.products.cache().clone(),
+            cache: modules.storefront.cache.clone(),
             routes: routers.routes,
             draining,
             stop,

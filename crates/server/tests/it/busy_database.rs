@@ -13,7 +13,7 @@ const WAITING: &str = "bulk work is waiting for the database";
 fn with_short_deadline(process: Process) -> Process {
     process.env("STANCHION_STOCK__DEADLINE_MS", "300").env(
         "STANCHION_TELEMETRY__LEVEL",
-        "info,stanchion_shop=debug,stanchion_web::failure_log=debug",
+        "info,stanchion_shop=debug,stanchion_merchant=debug,stanchion_web::failure_log=debug",
     )
 }
 

@@ -143,7 +143,7 @@ pub(super) fn of(packages: &[&str], with_slow_tests: bool) -> BTreeSet<Need> {
             ),
             "stanchion-store" | "stanchion-testkit" => (&[REDIS, &[PGBOUNCER]], &[SLOW_SERVERS]),
             "stanchion-brokers" => (&[&[RabbitMq]], &[SLOW_BROKERS, &[MOTO]]),
-            "stanchion-shop" | "stanchion-limiter" => (&[REDIS], &[]),
+            "stanchion-storefront" | "stanchion-limiter" => (&[REDIS], &[]),
             "stanchion-incident" => (&[&[Debian("xz", "xz-utils")]], &[]),
             "stanchion-media" => (&[], &[ASSEMBLER]),
             "xtask" => (&[], &[&[CARGO_DENY]]),

@@ -13,9 +13,16 @@ enum Layer {
     Web,
     /// The module that runs the jobs of the others.
     Jobs,
-    /// The module whose images a source imports.
-    Shop,
+    /// The modules that know nothing of products.
     Module,
+    /// What the following modules share.
+    Shop,
+    /// The storefront and the inventory, which do not know each other.
+    Selling,
+    /// Its writes reach the storefront's cache.
+    Images,
+    /// An edit or an import also changes images and stock.
+    Merchant,
     Server,
     /// Imports anything; nothing imports it, except testkit for tests.
     Outside,
@@ -39,11 +46,15 @@ const LAYERS: &[(&str, Layer)] = &[
     ("stanchion-importer", Layer::Importer),
     ("stanchion-web", Layer::Web),
     ("stanchion-jobs-api", Layer::Jobs),
-    ("stanchion-shop", Layer::Shop),
     ("stanchion-console", Layer::Module),
     ("stanchion-events", Layer::Module),
     ("stanchion-limits-api", Layer::Module),
     ("stanchion-ops", Layer::Module),
+    ("stanchion-shop", Layer::Shop),
+    ("stanchion-storefront", Layer::Selling),
+    ("stanchion-inventory", Layer::Selling),
+    ("stanchion-images", Layer::Images),
+    ("stanchion-merchant", Layer::Merchant),
     ("stanchion", Layer::Server),
     ("stanchion-testkit", Layer::Outside),
     ("stanchion-sim", Layer::Outside),
@@ -106,6 +117,7 @@ fn problem(from: Layer, to: Layer, name: &str, for_tests: bool) -> Option<&'stat
         (Layer::Web, Layer::Domain | Layer::Importer) if !FOR_WEB.contains(&name) => {
             Some("only modules know the features")
         }
+        (_, Layer::Module) if from != Layer::Server => Some("only the server uses that module"),
         _ if to < from => None,
         _ => Some("dependencies go kernel ← store ← domain crates ← web ← modules ← server"),
     }
@@ -164,6 +176,10 @@ mod tests {
             ("web", "stanchion-catalog", None, "only modules"),
             ("web", "stanchion-jobs", None, "only modules"),
             ("web", "stanchion-shop", None, "dependencies go"),
+            ("web", "stanchion-incident", None, "only modules"),
+            ("events", "stanchion-shop", None, "dependencies go"),
+            ("storefront", "stanchion-merchant", None, "dependencies go"),
+            ("merchant", "stanchion-events", None, "only the server"),
             ("store", TESTKIT, None, "dev-dependency only"),
             ("testkit", "stanchion-sim", None, "nothing may import"),
             ("jobs", "tokio-postgres", None, "only the store"),

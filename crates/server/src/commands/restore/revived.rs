@@ -4,10 +4,10 @@ use clap::ValueEnum;
 use rusqlite::Connection;
 use serde::Serialize;
 use stanchion_guard::{Action, Entry, Origin};
+use stanchion_images::RenderImage;
 use stanchion_jobs::backend::{admit_offline, cancel_offline};
 use stanchion_jobs::{Job as _, JobId};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_shop::images::RenderImage;
 use stanchion_store::StoreError;
 
 const AUTHOR: &str = "stanchion restore";

@@ -219,7 +219,7 @@ async fn a_canceled_change_ends_where_it_is_and_can_be_undone(shop: Shop) {
     assert_eq!(cancel(&import).status().await, 404);
     assert_eq!(shop.post("/v1/actions", &body).status().await, 202);
     assert!(shop.world.products.continue_actions().await.unwrap());
-    let catalog = shop.world.products.catalog();
+    let catalog = shop.world.products.shop().catalog();
     let on_another_server = catalog.unfinished_runs().await.unwrap().remove(0);
 
     let pause = json!({"switch": "read-only", "enabled": true});

@@ -5,8 +5,8 @@ use std::time::Duration;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
-use stanchion_shop::CatalogCache;
 use stanchion_store::feed::{Change, Kind, append};
+use stanchion_storefront::CatalogCache;
 use stanchion_testkit::{Postgres, PostgresOptions, assert_contains, eventually};
 use stanchion_web::auth::Scope;
 

@@ -122,7 +122,7 @@ async fn the_audit_finds_an_uncounted_order_and_its_advice_repairs_it(shop: Shop
         .await;
     let missed = shop.settle(&missed, "confirm").ok().await;
 
-    let findings = stanchion_shop::audit(&shop.world.catalog, &shop.world.stock, 10)
+    let findings = stanchion_inventory::audit(&shop.world.catalog, &shop.world.stock, 10)
         .await
         .unwrap();
     assert_eq!(findings.len(), 1, "{findings:?}");

@@ -103,7 +103,7 @@ impl Shop {
     }
 
     pub(super) async fn assert_sound(&self) {
-        let findings = stanchion_shop::audit(&self.world.catalog, &self.world.stock, 10).await;
+        let findings = stanchion_inventory::audit(&self.world.catalog, &self.world.stock, 10).await;
         assert_eq!(findings.unwrap(), []);
     }
 

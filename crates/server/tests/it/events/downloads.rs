@@ -12,8 +12,10 @@ use serde_json::{Value, json};
 use stanchion_importer::{Gallery, ImageColumns, ImageLink};
 use stanchion_kernel::Uuid;
 use stanchion_media::demo::product_image;
-use stanchion_shop::{Products, ShopSettings};
+use stanchion_merchant::Products;
+use stanchion_shop::ShopSettings;
 use stanchion_store::Store;
+use stanchion_storefront::CatalogCache;
 use stanchion_testkit::{Database, assert_contains, assert_lacks, eventually};
 use stanchion_web::{Host, HostConfig};
 use tokio::net::TcpListener;
@@ -179,8 +181,9 @@ async fn follow_lists(shop: Shop) {
     let store = store.expect("a store");
     store.ready().await.expect("a schema");
     let host = Host::open(store, HostConfig::default(), Default::default()).await;
-    let importer = Products::new(&host.expect("a host"), &ShopSettings::default());
-    let importer = importer.expect("products");
+    let other = stanchion_shop::Shop::open(&host.expect("a host"), ShopSettings::default());
+    let other = other.expect("a shop");
+    let importer = Products::new(&other, &CatalogCache::open(&other).expect("a cache"));
     let ids = join_all(["A", "B", "C"].map(|sku| shop.product(sku))).await;
     let state = async |skus: &str, names: &str, dry_run| {
         let gallery = gallery(&base, names);

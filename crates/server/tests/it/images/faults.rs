@@ -5,9 +5,9 @@ use std::fs;
 use jpeg_encoder::{ColorType, Encoder};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
+use stanchion_images::{QUEUE, RenderImage};
 use stanchion_jobs::backend::{Claim, Holder, Quota};
 use stanchion_jobs::{LeaseId, Outcome, Priority, Settlement};
-use stanchion_shop::images::{QUEUE, RenderImage};
 use stanchion_testkit::{Process, S3, eventually};
 
 use super::client::{ImagesClient, image_id, in_cloud, lamp};

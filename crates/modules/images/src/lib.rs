@@ -1,0 +1,12 @@
+#![doc = include_str!("../README.md")]
+
+mod images;
+mod module;
+mod problems;
+mod routes;
+mod tasks;
+
+pub use images::{
+    ImageLists, ImageSettings, Images, NewList, QUEUE, RenderArgs, RenderImage, Upload,
+    is_same_file, job_kinds, sandbox, source_of,
+};

@@ -1,0 +1,25 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use stanchion_web::auth::Caller;
+use stanchion_web::extract::Id;
+use stanchion_web::problem::Problem;
+
+use crate::Images;
+use crate::problems::ImageNameProblems;
+
+/// Delete a product image
+///
+/// It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while.
+#[utoipa::path(delete, path = "/v1/images/{id}", tag = "images",
+    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the image")),
+    responses((status = 204, description = "Deleted"), ImageNameProblems))]
+pub(crate) async fn delete_image(
+    State(images): State<Arc<Images>>,
+    Id(id): Id,
+    caller: Caller,
+) -> Result<StatusCode, Problem> {
+    images.by(caller.author()).delete(id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

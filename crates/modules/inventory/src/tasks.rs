@@ -1,0 +1,30 @@
+//! The background tasks of the inventory.
+
+mod quantities;
+mod stock;
+
+use std::time::Duration;
+
+use stanchion_shop::Shop;
+
+/// Starts the tasks. They also run while the switch `read-only` is enabled, so that reservations still expire.
+pub(crate) fn start(shop: &Shop) {
+    let host = shop.host();
+    let stock = shop.stock();
+    let background = &host.background;
+    stock::start_cleanup(background, stock);
+    background.clean_up(
+        "quantity-changes",
+        quantities::INTERVAL,
+        host.store.clone(),
+        quantities::announce,
+    );
+    background.run("stock-unshipped", stock.clone(), stock::measure_unshipped);
+    background.run("stock-threshold", shop.clone(), stock::apply_threshold);
+    if let Some(days) = shop.settings().stock.retention_days {
+        let keep = Duration::from_hours(24 * days);
+        background.run("stock-retention", shop.clone(), move |shop| {
+            stock::retain(shop, keep)
+        });
+    }
+}

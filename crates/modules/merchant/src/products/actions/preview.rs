@@ -1,0 +1,136 @@
+//! The preview of a bulk change or an undo. It makes the same plans as the run, and writes nothing.
+
+use std::time::Duration;
+
+use serde::Serialize;
+use stanchion_catalog::history::{CatalogChange, Planned, Selection, SkippedChange, Step};
+use stanchion_importer::shop_file::Warning;
+use stanchion_importer::{kept_sales, surprising_prices};
+use stanchion_kernel::Timestamp;
+use stanchion_shop::ShopError;
+use utoipa::ToSchema;
+
+use crate::Products;
+
+/// Largest number of fields, and of skips, that a preview shows.
+const SAMPLE_SIZE: usize = 100;
+
+/// The effects that a bulk change or an undo would have now.
+#[derive(Default, Serialize, ToSchema)]
+pub(crate) struct ActionPreview {
+    /// Time of the preview. Send it as `unchanged_since`.
+    #[schema(value_type = String, format = DateTime)]
+    previewed_at: Timestamp,
+    /// Number of products.
+    total: i64,
+    /// Number of products that the other fields cover. It is below `total` if the preview has run out of time.
+    checked: i64,
+    /// Number of products that would change.
+    changed: i64,
+    /// Number of variants that would be changed, added or removed.
+    changed_variants: usize,
+    /// Number of products that would be skipped, as a whole or in some fields.
+    skipped: i64,
+    /// The first changes, with at most 100 fields in all.
+    changes: Vec<CatalogChange>,
+    /// The first 100 skipped changes.
+    skips: Vec<SkippedChange>,
+    /// Changes that are valid, but often a mistake.
+    warnings: Vec<ActionWarning>,
+}
+
+/// All warnings of one kind.
+#[derive(Serialize, ToSchema)]
+struct ActionWarning {
+    /// `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. An undo warns only
+    /// of a `kept_sale`, whose price is less than half of the restored one.
+    kind: String,
+    /// Explanation, as a sentence.
+    message: String,
+    /// Number of variants.
+    count: u64,
+    /// One of them.
+    example: String,
+}
+
+impl Products {
+    /// Plans the selected products, and stops with the batch that exceeds `max_time`.
+    pub(crate) async fn preview_action(
+        &self,
+        selection: &Selection,
+        max_time: Duration,
+    ) -> Result<ActionPreview, ShopError> {
+        let clock = &self.shop.host().clock;
+        let deadline = clock.monotonic() + max_time;
+        let mut preview = ActionPreview {
+            previewed_at: self.shop.catalog().database_time().await?,
+            total: selection.total,
+            ..ActionPreview::default()
+        };
+        let mut last = None;
+        loop {
+            let ids = self.shop.catalog().selected_after(selection, last).await?;
+            if ids.is_empty() || clock.monotonic() > deadline {
+                return Ok(preview);
+            }
+            for planned in self.plan_batch(&selection.task, &ids).await? {
+                last = Some(planned.product_id);
+                if let Some(Step::Write { current, write }) = &planned.step {
+                    let warnings = if selection.task.is_undo() {
+                        kept_sales(write, preview.previewed_at)
+                    } else {
+                        surprising_prices(current, write, preview.previewed_at)
+                    };
+                    for warning in warnings {
+                        preview.warn(warning);
+                    }
+                }
+                preview.add(planned);
+            }
+        }
+    }
+}
+
+impl ActionPreview {
+    fn add(&mut self, planned: Planned) {
+        self.checked += 1;
+        self.changed += i64::from(planned.step.is_some());
+        self.skipped += i64::from(!planned.skips.is_empty());
+        match &planned.step {
+            Some(Step::Write { write, .. }) => {
+                self.changed_variants += write.variants.len() + write.removed.len();
+            }
+            Some(Step::Delete(product)) => self.changed_variants += product.variants.len(),
+            Some(Step::Category(_)) | None => {}
+        }
+        let shown: usize = self
+            .changes
+            .iter()
+            .map(|change| change.fields.len().max(1))
+            .sum();
+        if shown < SAMPLE_SIZE
+            && let Some(mut change) = planned.change()
+        {
+            change.fields.truncate(SAMPLE_SIZE - shown);
+            self.changes.push(change);
+        }
+        self.skips.extend(planned.skips);
+        self.skips.truncate(SAMPLE_SIZE);
+    }
+
+    fn warn(&mut self, new: Warning) {
+        match self
+            .warnings
+            .iter_mut()
+            .find(|known| known.kind == new.kind)
+        {
+            Some(known) => known.count += new.count,
+            None => self.warnings.push(ActionWarning {
+                kind: new.kind,
+                message: new.message,
+                count: new.count,
+                example: new.example,
+            }),
+        }
+    }
+}

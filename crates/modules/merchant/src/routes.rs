@@ -1,0 +1,92 @@
+//! The routes of the merchant's writes, imports, exports and the history.
+
+mod actions;
+mod catalog;
+mod categories;
+mod products;
+pub(crate) mod response_shapes;
+mod shop;
+mod variants;
+
+use std::sync::Arc;
+
+use stanchion_guard::Class::{Bulk, Lists, Reads, Writes};
+use stanchion_shop::access::{EDIT, READ};
+use stanchion_web::auth::Access::Key;
+use stanchion_web::auth::Scope::CatalogRead;
+use stanchion_web::{Route, RouteKind};
+use utoipa_axum::routes;
+
+use crate::Merchant;
+
+pub(crate) fn all() -> Vec<Route<Arc<Merchant>>> {
+    [
+        of_products(),
+        of_prices(),
+        of_history(),
+        of_categories(),
+        of_variants(),
+    ]
+    .concat()
+}
+
+fn of_products() -> Vec<Route<Arc<Merchant>>> {
+    vec![
+        Route::new(routes!(products::create::create_product), EDIT, Writes),
+        Route::new(routes!(products::update::put_product), EDIT, Writes)
+            .accepts_response(response_shapes::PRODUCT.clone()),
+        Route::new(routes!(products::update::update_product), EDIT, Writes),
+        Route::new(routes!(products::delete::delete_product), EDIT, Writes),
+        Route::new(routes!(catalog::import::import_catalog), EDIT, Bulk)
+            .kind(RouteKind::Stream)
+            .schema::<catalog::import::ImportLine>(),
+        Route::new(
+            routes!(catalog::export::export_catalog),
+            Key(CatalogRead),
+            Bulk,
+        )
+        .kind(RouteKind::Stream)
+        .compressed(),
+    ]
+}
+
+fn of_prices() -> Vec<Route<Arc<Merchant>>> {
+    vec![
+        Route::new(routes!(variants::prices::list_price_changes), EDIT, Lists),
+        Route::new(routes!(shop::get_shop), READ, Reads),
+        Route::new(routes!(shop::put_shop), EDIT, Writes).accepts_response(response_shapes::shop()),
+    ]
+}
+
+fn of_history() -> Vec<Route<Arc<Merchant>>> {
+    vec![
+        Route::new(routes!(actions::list::list_actions), EDIT, Lists).compressed(),
+        Route::new(routes!(actions::list::get_action), EDIT, Reads),
+        Route::new(routes!(actions::changes::list_action_changes), EDIT, Lists).compressed(),
+        Route::new(routes!(actions::changes::list_skipped_changes), EDIT, Lists).compressed(),
+        Route::new(routes!(actions::changes::list_product_history), EDIT, Lists).compressed(),
+        Route::new(routes!(actions::start::preview_action), EDIT, Bulk)
+            .volatile()
+            .repeatable(),
+        Route::new(routes!(actions::start::start_action), EDIT, Writes),
+        Route::new(routes!(actions::cancel::cancel_action), EDIT, Writes).repeatable(),
+    ]
+}
+
+fn of_categories() -> Vec<Route<Arc<Merchant>>> {
+    vec![
+        Route::new(routes!(categories::put_category), EDIT, Writes)
+            .accepts_response(response_shapes::category()),
+        Route::new(routes!(categories::update_category), EDIT, Writes),
+        Route::new(routes!(categories::delete_category), EDIT, Writes),
+    ]
+}
+
+fn of_variants() -> Vec<Route<Arc<Merchant>>> {
+    vec![
+        Route::new(routes!(variants::update::update_variant), EDIT, Writes),
+        Route::new(routes!(variants::update::put_variant), EDIT, Writes)
+            .accepts_response(response_shapes::variant()),
+        Route::new(routes!(variants::update::delete_variant), EDIT, Writes),
+    ]
+}

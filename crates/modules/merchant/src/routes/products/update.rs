@@ -1,0 +1,96 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::{IntoResponse as _, Response};
+use serde_json::Value;
+use stanchion_catalog::{EditKind, ProductEdit, ProductKey, ProductView};
+use stanchion_shop::extract::{ProductPath, ProductRef};
+use stanchion_storefront::etag::precondition;
+use stanchion_web::auth::Caller;
+use stanchion_web::describe::IfMatch;
+use stanchion_web::extract::{MergePatch, Strict};
+use stanchion_web::problem::Problem;
+
+use super::representation::{document, permitted};
+use super::schemas::ProductPatch;
+use crate::problems::ChangeProblems;
+use crate::{Merchant, WriteOff};
+
+/// Update a product and its variants
+///
+/// Changes the product's own fields, adds, changes and removes variants, and sets their stock, all or nothing. The body is a JSON Merge
+/// Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a new variant. Variants
+/// that it does not list stay as they are.
+///
+/// `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove. Removing
+/// a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units, also
+/// requires the scope `stock:write`.
+#[utoipa::path(patch, path = "/v1/products/{product}", tag = "catalog",
+    request_body(content((ProductPatch = "application/merge-patch+json"), (ProductPatch = "application/json")),
+        description = "Fields to change"),
+    params(ProductPath, IfMatch),
+    responses(
+        (status = 200, description = "Updated product", body = ProductView,
+            headers(("ETag" = String, description = "New version of the product"))),
+        ChangeProblems,
+    ))]
+pub(crate) async fn update_product(
+    State(merchant): State<Arc<Merchant>>,
+    product: ProductRef,
+    caller: Caller,
+    headers: HeaderMap,
+    MergePatch(patch): MergePatch,
+) -> Result<Response, Problem> {
+    save(
+        &merchant,
+        &product,
+        &caller,
+        &headers,
+        patch,
+        EditKind::Patch,
+    )
+    .await
+}
+
+/// Save a product that you have read
+///
+/// Works like `PATCH`, with two differences. The body can be the response to a `GET`: read-only fields are ignored, and so is a `price`
+/// that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from `attributes` is
+/// removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing private.
+#[utoipa::path(put, path = "/v1/products/{product}", tag = "catalog", request_body = ProductPatch,
+    params(ProductPath, IfMatch),
+    responses(
+        (status = 200, description = "Updated product", body = ProductView,
+            headers(("ETag" = String, description = "New version of the product"))),
+        ChangeProblems,
+    ))]
+pub(crate) async fn put_product(
+    State(merchant): State<Arc<Merchant>>,
+    product: ProductRef,
+    caller: Caller,
+    headers: HeaderMap,
+    Strict { value, .. }: Strict<Value>,
+) -> Result<Response, Problem> {
+    save(&merchant, &product, &caller, &headers, value, EditKind::Put).await
+}
+
+async fn save(
+    merchant: &Merchant,
+    product: &ProductRef,
+    caller: &Caller,
+    headers: &HeaderMap,
+    body: Value,
+    kind: EditKind,
+) -> Result<Response, Problem> {
+    let precondition = precondition(&merchant.shop, headers, None)?;
+    let edit = permitted(caller, ProductEdit::parse(body, kind))?;
+    let key = match product {
+        ProductRef::Id(id) => ProductKey::Id(*id),
+        ProductRef::Slug(slug) => ProductKey::Slug(slug),
+    };
+    let write_off = WriteOff::of(caller);
+    let products = merchant.products.by(caller.author());
+    let product = products.update(key, &edit, &precondition, write_off);
+    Ok(document(&merchant.shop, &product.await?)?.into_response())
+}

@@ -1,0 +1,69 @@
+//! Path parameters of the shop.
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use stanchion_catalog::{Catalog, CatalogError, is_slug};
+use stanchion_kernel::Uuid;
+use stanchion_web::extract::named;
+use stanchion_web::problem::Problem;
+
+use crate::ShopError;
+
+/// The id or the slug of a product in a path. Anything else returns `not-found`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ProductRef {
+    /// An id, which may not exist.
+    Id(Uuid),
+    /// A present or former slug.
+    Slug(String),
+}
+
+impl ProductRef {
+    /// Finds the id of the product in the database, also by a slug that it had before. An id is not looked up.
+    pub async fn resolve(&self, catalog: &Catalog) -> Result<Uuid, ShopError> {
+        let id = match self {
+            Self::Id(id) => Some(*id),
+            Self::Slug(slug) => catalog.resolve_slug(slug).await?,
+        };
+        Ok(id.ok_or(CatalogError::NotFound)?)
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for ProductRef {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let read = |text: String| match Uuid::try_parse(&text) {
+            Ok(id) => Some(Self::Id(id)),
+            Err(_) => is_slug(&text).then_some(Self::Slug(text)),
+        };
+        named(parts, state, read).await
+    }
+}
+
+/// Describes the parameter of [`ProductRef`].
+#[derive(utoipa::IntoParams)]
+#[into_params(names("product"), parameter_in = Path)]
+#[expect(dead_code, reason = "it exists only for the OpenAPI document")]
+pub struct ProductPath(
+    /// Id of the product, or a slug that it has or had
+    #[param(min_length = 1, max_length = 200)]
+    String,
+);
+
+/// Key of a category in a path.
+#[derive(utoipa::IntoParams)]
+#[into_params(names("key"), parameter_in = Path)]
+pub struct CategoryKey(
+    /// Key of the category, with `%2F` for a slash
+    pub String,
+);
+
+impl<S: Send + Sync> FromRequestParts<S> for CategoryKey {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let key = named(parts, state, |key| (!key.contains('\0')).then_some(key));
+        key.await.map(Self)
+    }
+}

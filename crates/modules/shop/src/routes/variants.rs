@@ -1,6 +1,0 @@
-//! Single variants, for systems that think in SKUs.
-
-pub(crate) mod get;
-pub(crate) mod list;
-pub(crate) mod prices;
-pub(crate) mod update;

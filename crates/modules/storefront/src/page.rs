@@ -1,0 +1,134 @@
+//! The product page: a product with its availability and its place among the categories.
+
+mod reads;
+
+use serde::Serialize;
+use stanchion_catalog::{
+    Audience, CategoryLink, PageContent, PriorPrices, Product, ProductDetails, Variant, VariantView,
+};
+use stanchion_shop::{Availability, Supply};
+use stanchion_stock::{StockRow, Units};
+use stanchion_web::auth::{Caller, Scope};
+use utoipa::ToSchema;
+
+pub(crate) use reads::PageReads;
+
+/// Decides what a page contains. Only the shopper's page may be cached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reader {
+    Shopper,
+    /// Also gets private fields and disabled variants.
+    Editor,
+    /// Also gets the units at each location.
+    EditorWithStock,
+}
+
+impl Reader {
+    /// Returns the reader for an editor who has asked for `details`.
+    pub(crate) fn of_details(editor: &Caller) -> Self {
+        if editor.scopes.allows(Scope::StockRead) {
+            Self::EditorWithStock
+        } else {
+            Self::Editor
+        }
+    }
+
+    fn audience(self) -> Audience {
+        match self {
+            Self::Shopper => Audience::Public,
+            Self::Editor | Self::EditorWithStock => Audience::Editor,
+        }
+    }
+}
+
+/// A product with everything that its page shows.
+#[derive(Serialize, ToSchema)]
+pub struct ProductPage {
+    #[serde(flatten)]
+    details: ProductDetails,
+    /// Best availability of any enabled variant.
+    availability: Availability,
+    /// The main category with its ancestors, from the top level down; empty without a category.
+    breadcrumbs: Vec<CategoryLink>,
+    /// Variants by position, at most 2,048.
+    variants: Vec<PageVariant>,
+}
+
+/// A variant with its availability.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct PageVariant {
+    #[serde(flatten)]
+    variant: VariantView,
+    /// Stock level. A bundle has the worst level of its components.
+    availability: Availability,
+    /// With `details=true` and the scope `stock:read`: the sellable locations that have units.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    locations: Option<Vec<VariantStock>>,
+}
+
+/// The units of a variant at one location.
+#[derive(Serialize, ToSchema)]
+struct VariantStock {
+    /// Code of the location.
+    location: String,
+    /// Units at the location, including reserved ones.
+    on_hand: i64,
+    /// Reserved units.
+    reserved: i64,
+}
+
+impl ProductPage {
+    /// Builds a page. The caller must check that the reader may see the product at all.
+    pub(crate) fn new(content: &PageContent, supply: &Supply, reader: Reader) -> Self {
+        let variants = PageVariant::list(&content.product, supply, &content.prior, reader);
+        let enabled = variants.iter().filter(|shown| shown.variant.enabled);
+        let best = enabled.map(|shown| shown.availability).max();
+        Self {
+            details: content.product.details(reader.audience()),
+            availability: best.unwrap_or(Availability::SoldOut),
+            breadcrumbs: content.breadcrumbs.clone(),
+            variants,
+        }
+    }
+}
+
+impl PageVariant {
+    /// Lists the variants that a reader gets. `supply` must contain the product's [`skus`].
+    pub(crate) fn list(
+        product: &Product,
+        supply: &Supply,
+        prior: &PriorPrices,
+        reader: Reader,
+    ) -> Vec<Self> {
+        let audience = reader.audience();
+        let show = |variant: &Variant| {
+            let sku = &variant.fields.sku;
+            Self {
+                variant: variant.view(audience).with_prior_price(prior),
+                availability: supply.announced(sku, variant.fields.track_stock),
+                locations: (reader == Reader::EditorWithStock)
+                    .then(|| VariantStock::list(supply.row(sku))),
+            }
+        };
+        product.variants_for(audience).map(show).collect()
+    }
+}
+
+impl VariantStock {
+    fn list(row: Option<&StockRow>) -> Vec<Self> {
+        let show = |(location, units): (&str, Units)| Self {
+            location: location.to_owned(),
+            on_hand: units.on_hand,
+            reserved: units.reserved,
+        };
+        let locations = row.into_iter().flat_map(StockRow::locations);
+        locations.map(show).collect()
+    }
+}
+
+/// Lists the SKUs of all variants of a product.
+pub(crate) fn skus(product: &Product) -> Vec<String> {
+    let variants = product.variants.iter();
+    variants.map(|variant| variant.fields.sku.clone()).collect()
+}

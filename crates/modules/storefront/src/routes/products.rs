@@ -1,0 +1,6 @@
+//! Product pages and lists.
+
+pub(crate) mod get;
+pub(crate) mod list;
+pub(crate) mod related;
+pub(crate) mod view;

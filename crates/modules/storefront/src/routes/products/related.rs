@@ -1,0 +1,112 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::Response;
+use serde::Serialize;
+use serde_json::value::RawValue;
+use stanchion_catalog::Status;
+use stanchion_kernel::Uuid;
+use stanchion_search::{Query, Sort};
+use stanchion_shop::access::can_read_inactive;
+use stanchion_shop::extract::{ProductPath, ProductRef};
+use stanchion_shop::problems::{ReadProblems, to_problem};
+use stanchion_web::auth::Caller;
+use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use super::get::load;
+use crate::routes::caching::CacheHeaders;
+use crate::search::{Latest, SearchItem};
+use crate::{Freshness, Storefront, json};
+
+const DEFAULT_LIMIT: u32 = 8;
+const MAX_LIMIT: u32 = 24;
+
+/// Products to recommend.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct RelatedProducts {
+    /// Other active products in the main category: the featured ones, and then the newest.
+    #[schema(value_type = Vec<SearchItem>)]
+    items: Vec<Box<RawValue>>,
+}
+
+/// List related products
+///
+/// The list is empty if the product has no category, and while the search is unavailable, because a product page is useful without it.
+#[utoipa::path(get, path = "/v1/products/{product}/related", tag = "catalog",
+    params(
+        ProductPath,
+        ("limit" = Option<u32>, Query, description = "Maximum number of products; default 8", minimum = 1, maximum = 24),
+    ),
+    responses(
+        (status = 200, description = "Related products", body = RelatedProducts, headers(
+            ("ETag" = String, description = "Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed"),
+            ("Cache-Control" = String, description = "Caching rules"),
+        )),
+        (status = 404, description = "Not found (`not-found`)", body = stanchion_web::problem::ProblemSchema,
+            content_type = "application/problem+json"),
+        ReadProblems,
+    ))]
+pub(crate) async fn list_related_products(
+    State(storefront): State<Arc<Storefront>>,
+    product: ProductRef,
+    caller: Caller,
+    request: CacheHeaders,
+    parameters: Parameters,
+) -> Result<Response, Problem> {
+    let limit = parse_limit(parameters)?;
+    let freshness = request.freshness.unwrap_or(Freshness::Known);
+    let found = Box::pin(load(&storefront, &caller, &product, freshness)).await?;
+    let page = found
+        .value
+        .filter(|page| page.is_public || can_read_inactive(&caller))
+        .ok_or(ProblemKind::NOT_FOUND)?;
+    let items = match page.main_category.clone() {
+        Some(category) => find(&storefront, &caller, page.id, category, limit).await,
+        None => Vec::new(),
+    };
+    let body = json(&RelatedProducts { items }).map_err(to_problem)?;
+    Ok(request.respond_uncached(&storefront, body))
+}
+
+fn parse_limit(parameters: Parameters) -> Result<usize, Problem> {
+    let mut limit = None;
+    for (name, value) in parameters {
+        match name.as_str() {
+            "limit" => once(&mut limit, &name, number(&name, &value)?)?,
+            _ => return Err(unknown(&name)),
+        }
+    }
+    match limit.unwrap_or(DEFAULT_LIMIT) {
+        limit @ 1..=MAX_LIMIT => Ok(limit as usize),
+        _ => Err(Problem::new(ProblemKind::BAD_REQUEST).detail("`limit` must be from 1 to 24")),
+    }
+}
+
+/// Finds the products of a category other than `id`; none if the search fails.
+async fn find(
+    storefront: &Storefront,
+    caller: &Caller,
+    id: Uuid,
+    category: String,
+    limit: usize,
+) -> Vec<Box<RawValue>> {
+    let query = Query {
+        categories: [category].into(),
+        statuses: vec![Status::Active.to_string()],
+        sort: Sort::Featured,
+        limit: limit + 1,
+        ..Query::default()
+    };
+    let search = storefront
+        .search
+        .search(caller, Latest::Optional, query, None);
+    let Ok(found) = search.await else {
+        return Vec::new();
+    };
+    let mut hits = found.results.hits;
+    hits.retain(|hit| hit.id != id);
+    hits.truncate(limit);
+    found.index.items(&hits)
+}

@@ -1,0 +1,80 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::Response;
+use serde::{Deserialize, Serialize};
+use stanchion_catalog::StoredSynonyms;
+use stanchion_shop::problems::to_problem;
+use stanchion_web::ResponseShape;
+use stanchion_web::conditional::{required_version, versioned};
+use stanchion_web::describe::OptionalIfMatch;
+use stanchion_web::extract::Strict;
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+use crate::Storefront;
+use crate::problems::PutSynonymsProblems;
+
+const RESOURCE: &str = "/v1/search/synonyms";
+
+/// All synonyms of the shop.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Synonyms {
+    /// Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most 50 characters. Groups that share a phrase
+    /// can have 20 phrases together.
+    #[schema(max_items = 1000, example = json!([["sofa", "couch"], ["hoodie", "hooded sweatshirt"]]))]
+    groups: Vec<Vec<String>>,
+}
+
+/// Get the synonyms
+#[utoipa::path(get, path = "/v1/search/synonyms", tag = "catalog",
+    responses((status = 200, description = "All synonyms", body = Synonyms,
+        headers(("ETag" = String, description = "Their version, for `If-Match`")))))]
+pub(crate) async fn get_synonyms(
+    State(storefront): State<Arc<Storefront>>,
+) -> Result<Response, Problem> {
+    let stored = storefront.shop.catalog().synonyms().await;
+    let StoredSynonyms { version, groups } = stored.map_err(to_problem)?;
+    let synonyms = Synonyms { groups };
+    Ok(versioned(
+        storefront.shop.host(),
+        RESOURCE,
+        Some(version),
+        &synonyms,
+    ))
+}
+
+/// Replace the synonyms
+///
+/// A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to avoid
+/// overwriting someone else's edit.
+#[utoipa::path(put, path = "/v1/search/synonyms", tag = "catalog", params(OptionalIfMatch), request_body = Synonyms,
+    responses(
+        (status = 200, description = "The new synonyms", body = Synonyms,
+            headers(("ETag" = String, description = "Their version, for `If-Match`"))),
+        PutSynonymsProblems,
+    ))]
+pub(crate) async fn put_synonyms(
+    State(storefront): State<Arc<Storefront>>,
+    headers: HeaderMap,
+    Strict { value: input, .. }: Strict<Synonyms>,
+) -> Result<Response, Problem> {
+    let required = required_version(storefront.shop.host(), RESOURCE, &headers)?;
+    let version = storefront
+        .search
+        .put_synonyms(&input.groups, required)
+        .await?;
+    Ok(versioned(
+        storefront.shop.host(),
+        RESOURCE,
+        Some(version),
+        &input,
+    ))
+}
+
+/// Every valid body looks like this response. A typo still fails, because the only field is required.
+pub(crate) fn response_shape() -> ResponseShape {
+    ResponseShape::new::<Synonyms, Synonyms>(&["groups"])
+}
