@@ -2,14 +2,17 @@ import Link from "next/link";
 import { redirect } from "next/navigation";
 import type { ComponentProps } from "react";
 import type { Facet } from "stanchion-client";
-import { search } from "@/lib/catalog";
+import { getShop, search } from "@/lib/catalog";
 import { type Filters, MAX_PAGE, PAGE_SIZE, SORTS } from "@/lib/filters";
 import { LOCALE } from "@/lib/shop";
 import { ProductGrid, Shelf } from "./product-grid";
+import { RangeFilter } from "./range-filter";
 
 /** The products of a category or a search. One request returns them with their total and their facets. */
 export async function Listing({ filters, category }: { filters: Filters; category?: string }) {
-  const { query, page } = filters;
+  const { page } = filters;
+  const { currency, decimals } = await getShop();
+  const query = filters.toQuery(decimals ?? 0);
   const results = await search({ ...query, category: category ? [category] : [] });
   const pages = Math.min(Math.ceil(results.total / PAGE_SIZE), MAX_PAGE);
   // The list may have shrunk since the link was made.
@@ -20,6 +23,15 @@ export async function Listing({ filters, category }: { filters: Filters; categor
         <Choice href={filters.toggle("in_stock", "true")} aria-current={query.in_stock}>
           In stock only
         </Choice>
+        <Choice href={filters.toggle("on_sale", "true")} aria-current={query.on_sale}>
+          On sale only
+        </Choice>
+        {results.price_range && (
+          <details open>
+            <summary>Price ({currency})</summary>
+            <RangeFilter name="price" filters={filters} min={results.price_range.min_decimal} max={results.price_range.max_decimal} />
+          </details>
+        )}
         {results.facets.map((facet, index) => (
           <FacetChoices key={facet.name} facet={facet} filters={filters} open={index === 0} />
         ))}
@@ -45,8 +57,17 @@ export async function Listing({ filters, category }: { filters: Filters; categor
               {value} ×
             </Choice>
           ))}
+          {filters.limits.map(({ parameter, text }) => (
+            <Choice key={parameter} href={filters.with(parameter, [])} aria-label={`Remove the filter ${text}`}>
+              {text} ×
+            </Choice>
+          ))}
         </div>
-        {results.total === 0 && <p className="panel">Nothing matches. Try other words or fewer filters.</p>}
+        {results.total === 0 && (
+          <p className="panel">
+            {filters.isNarrowed ? "Nothing matches. Try other words or fewer filters." : "There is nothing here right now."}
+          </p>
+        )}
         <ProductGrid items={results.items} />
         {pages > 1 && (
           <nav className="chips pages" aria-label="Pages">
@@ -68,6 +89,7 @@ function FacetChoices({ facet, filters, open }: { facet: Facet; filters: Filters
   return (
     <details open={open}>
       <summary>{facet.name}</summary>
+      {facet.min != null && <RangeFilter name={facet.name.toLowerCase()} filters={filters} min={facet.min} max={facet.max} />}
       <div>
         {facet.values.map(({ value, count, selected }) => (
           <Choice key={value} href={filters.toggle(facet.name.toLowerCase(), value)} aria-current={selected}>

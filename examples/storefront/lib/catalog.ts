@@ -65,9 +65,10 @@ export async function getMenu(parent: string | null = null) {
 
 export type SearchQuery = NonNullable<Parameters<typeof stanchion.searchProducts>[0]>;
 
-/** Texts and facet values are not cached. Visitors can invent any number of them, and Stanchion counts the texts that find nothing. */
+/** Texts, facet values and ranges are not cached. Visitors can invent any number, and Stanchion counts the texts that find nothing. */
 export function search(query: SearchQuery) {
   const read = (options?: RequestOptions) => stanchion.searchProducts({ ...query, ...options });
-  const results = query.q || query.attribute?.length ? read() : cached([tags.lists, tags.stock], read);
+  const inputs = [query.q, query.attribute, query.attribute_min, query.attribute_max, query.price_min, query.price_max].flat();
+  const results = inputs.some((input) => input !== undefined) ? read() : cached([tags.lists, tags.stock], read);
   return results.catch(showNotFound);
 }

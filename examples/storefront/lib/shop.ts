@@ -6,8 +6,8 @@ export const TIME_ZONE = "UTC";
 export const FEATURED_CATEGORY = "sale";
 /** The most categories that the header shows. Choose them with their `position` and `in_menu`. */
 export const MENU_SIZE = 12;
-/** The options and attributes that are offered as filters. One that no product has is not shown. */
-export const FACETS = ["color", "material", "size"];
+/** The options and attributes that are offered as filters. One that no product has is not shown, and a numeric one also gets a range. */
+export const FACETS = ["color", "material", "size", "width", "lumens"];
 
 export const categoryPath = (slug: string) => `/categories/${encodeURIComponent(slug)}`;
 

@@ -5,7 +5,7 @@ export const metadata = { title: "Search" };
 
 export default async function SearchPage({ searchParams }: PageProps<"/search">) {
   const filters = new Filters("/search", await searchParams);
-  const { q } = filters.query;
+  const q = filters.text;
   return (
     <>
       <h1>{q ? `Results for “${q}”` : "All products"}</h1>

@@ -319,6 +319,46 @@ async function showRestockDate(shopper) {
   await shopper.finds(url, ".availability", "On backorder, expected on March 1, 2099");
 }
 
+async function filterByRanges(shopper) {
+  const table = { categories: ["Tables"], status: "active", currency: "EUR" };
+  await admin.createProduct({ ...table, sku: "SIDE", name: "Side table", regular_price: 1999, attributes: { width: 45.5 } });
+  await admin.createProduct({ ...table, sku: "DESK", name: "Desk", regular_price: 2000, attributes: { width: 120 } });
+  const field = (name) => shopper.page.getByRole("textbox", { name });
+  await shopper.finds("/categories/tables?sort=price&price_min=-1&width_max=wide", ".card .name", "Side table", "Desk");
+  await field("price to").fill("19,99");
+  await shopper.press("Apply the price range");
+  await shopper.sees(".card .name", "Side table");
+  await shopper.page.locator("summary", { hasText: "width" }).click();
+  await field("width from").fill("45.6");
+  await shopper.press("Apply the width range");
+  await shopper.sees(".toolbar p, .toolbar [aria-current=true]", "0 products", "Lowest price");
+  await shopper.follow("Remove the filter price to 19.99");
+  await shopper.sees(".card .name", "Desk");
+  assert.equal(await field("price to").inputValue(), "");
+  await shopper.audit();
+  await shopper.follow("45.5 1");
+  await shopper.sees(".card .name", "Side table");
+  await shopper.finds("/search?price_min=30&price_max=10&width_min=9&width_max=1", ".toolbar p", "0 products");
+  await shopper.finds("/search?sort=price", ".toolbar p", "4 products");
+  await shopper.follow("On sale only");
+  await shopper.sees(".card .name", "Harbor mug", "Morning teapot");
+}
+
+async function followScheduledSale(shopper) {
+  await admin.putCategory("Deals", { rule: { all: ["on_sale=true", "category=Tables"] } });
+  await shopper.finds("/", "header nav a[href$=deals]", "Deals");
+  await shopper.follow("Deals");
+  await shopper.sees("h1, .panel", "Deals", "There is nothing here right now.");
+  const { variants } = await admin.getProduct("desk");
+  const schedule = (dates) => admin.modifyVariant(variants[0].id, () => ({ sale: { price: 1500, ...dates } }));
+  const soon = () => new Date(Date.now() + 2000).toISOString();
+  // Until the time has come, each attempt caches the old listing again.
+  await schedule({ starts_at: soon() });
+  await shopper.finds("/categories/deals", "h1, .card .name", "Deals", "Desk");
+  await schedule({ ends_at: soon() });
+  await shopper.finds("/categories/deals", "h1, .card .name", "Deals");
+}
+
 // Connecting again revokes the running shop's API key. From then on, a page loads only for as long as its data is cached.
 async function connectAgain() {
   const status = async () => (await fetch(`${shopUrl}/products/harbor-mug`)).status;
@@ -362,6 +402,8 @@ async function main() {
     submitTwiceWithoutJavaScript,
     reportPaymentsLate,
     showRestockDate,
+    filterByRanges,
+    followScheduledSale,
     connectAgain,
   ];
   for (const step of steps) {
