@@ -32,9 +32,18 @@ export function percentageIn(values, name, max) {
   throw new Problem(422, { errors: [{ pointer: `/${name}`, message }] });
 }
 
+/** Reads a measurement such as "-5" or "80,5". @param {Values} values @param {string} name */
+export function decimalIn(values, name) {
+  const places = /[.,](\d{1,6})/.exec(values[name])?.[1].length ?? 1;
+  return parse(name, values[name], places, { min: -Infinity }) / 10 ** places;
+}
+
+/** Converts a number such as "80.5" to the value of an input. @param {string} decimal */
+export const toLocalDecimal = (decimal) => decimal.replace(".", SEPARATOR);
+
 /** Converts minor units to the value of an input, such as "12.90". @param {number | null | undefined} amount */
 export const toMajor = (amount, places = shop.decimals) =>
-  amount == null ? "" : toDecimal(amount, places).replace(".", SEPARATOR);
+  amount == null ? "" : toLocalDecimal(toDecimal(amount, places));
 
 /** Parses digits with an optional decimal point or comma, or throws a `Problem` that points to the control.
  * @param {string} name @param {string} text @param {number} places Decimal places; the result is in units of the last one.

@@ -3,7 +3,8 @@ import { Problem } from "../lib/api.js";
 import { fill, h, icon } from "../lib/dom.js";
 import { input } from "../lib/forms.js";
 import { href } from "../lib/router.js";
-import { button, empty, linkButton, page, tabs } from "../lib/ui.js";
+import { loadShop } from "../lib/shop.js";
+import { badge, button, empty, linkButton, page, tabs } from "../lib/ui.js";
 import {
   createCategory,
   deleteCategory,
@@ -11,6 +12,7 @@ import {
 } from "./categories/dialogs.js";
 import { Tree } from "./categories/model.js";
 import { Item, productLists } from "./categories/products.js";
+import { ruleEditor } from "./categories/rule.js";
 import { dropTarget } from "./categories/sortable.js";
 import { MAX_SIBLINGS, subcategories } from "./categories/subcategories.js";
 
@@ -18,7 +20,10 @@ import { MAX_SIBLINGS, subcategories } from "./categories/subcategories.js";
 
 /** @param {View} view */
 export async function render(view) {
-  const tree = await Tree.load(view.signal);
+  const [tree] = await Promise.all([
+    Tree.load(view.signal),
+    loadShop(view.signal),
+  ]);
   const [key = null] = view.path;
   const category = tree.byKey.get(key ?? "");
   if (key && !category) throw new Problem(404, {});
@@ -36,12 +41,17 @@ export async function render(view) {
       }),
     );
 
-  const hasTabs = key && tree.byParent.has(key);
-  const showsMenu =
-    !category || (hasTabs && view.query.get("tab") === "subcategories");
-  const products = showsMenu
-    ? undefined
-    : await productLists(view, tree, category);
+  const labels = {
+    "": "Products",
+    rule: "Rule",
+    ...(tree.byParent.has(key) && { subcategories: "Subcategories" }),
+  };
+  const tab =
+    Object.keys(labels).find((name) => name === view.query.get("tab")) ?? "";
+  const products =
+    category && tab === ""
+      ? await productLists(view, tree, category)
+      : undefined;
   const navigation = treeNavigation(tree, key, products?.askToMove);
   const content = h(
     "div",
@@ -50,16 +60,17 @@ export async function render(view) {
     h(
       "div",
       { class: "stack" },
-      hasTabs &&
-        tabs([
-          ["Products", href(["categories", key]), !showsMenu],
-          [
-            "Subcategories",
-            href(["categories", key], { tab: "subcategories" }),
-            Boolean(showsMenu),
-          ],
-        ]),
-      products?.cards ?? subcategories(tree, key, navigation.update),
+      key &&
+        tabs(
+          Object.entries(labels).map(([name, label]) => [
+            label,
+            href(["categories", key], { tab: name }),
+            name === tab,
+          ]),
+        ),
+      category && tab === "rule"
+        ? ruleEditor(view, tree, category)
+        : (products?.cards ?? subcategories(tree, key, navigation.update)),
     ),
   );
   if (!category)
@@ -106,16 +117,17 @@ function treeNavigation(tree, current, onDrop) {
   });
 
   /** @param {Category} category @param {string} text */
-  function link({ key }, text) {
+  function link({ key, rule }, text) {
     const attributes = {
       class: "truncate grow",
       href: href(["categories", key]),
       title: text,
       "aria-current": key === current && "page",
     };
-    return dropTarget(h("a", attributes, text), Item, (item) =>
+    const anchor = dropTarget(h("a", attributes, text), Item, (item) =>
       onDrop?.(item, key),
     );
+    return [anchor, rule && badge("Rule", "info")];
   }
 
   /** @param {Category} category @returns {Child} */

@@ -7,6 +7,7 @@ import { shopMoney } from "../../lib/shop.js";
 import { stateBadge, table } from "../../lib/ui.js";
 import { labelOf, textOf } from "../catalog/fields.js";
 import { saleTerms } from "../catalog/sale.js";
+import { describeRule } from "../categories/conditions.js";
 
 /** @typedef {Schemas["CatalogChange"]} Change */
 /** @typedef {import("../categories/model.js").Tree} Tree */
@@ -33,6 +34,8 @@ function valueText(value, field, tree) {
         .flat()
         .map((key) => tree.title(key))
         .join(", ");
+    case "rule":
+      return describeRule(value, tree);
     case "featured":
       return plural(value.length, "product");
     case "images":

@@ -23,6 +23,7 @@ import { actions, skippedProducts } from "./list/actions.js";
 import { Edits, moveInColumn, pasteInColumn } from "./list/edits.js";
 import { findProducts } from "./list/find.js";
 import { confirmPrices, findingTable } from "./list/parts.js";
+import { rangeFilters } from "./list/ranges.js";
 import { renderRows } from "./list/rows.js";
 import { Selection } from "./list/selection.js";
 import { STATUSES } from "./product.js";
@@ -33,6 +34,11 @@ const SORTS = {
   name: "Sort by name",
   newest: "Newest",
   popular: "Popular",
+};
+const SALES = {
+  "": "Any price",
+  true: "On sale",
+  false: "Not on sale",
 };
 const IMAGES = {
   "": "Any image",
@@ -57,15 +63,18 @@ function filterBar(view, tree, reload) {
       value: view.query.get("category"),
     }),
     Images: select("has_image", IMAGES, view.query.get("has_image")),
+    Sale: select("on_sale", SALES, view.query.get("on_sale")),
     "Sort by": select("sort", SORTS, view.query.get("sort")),
   };
+  /** @param {Query} changes */
+  function apply(changes) {
+    view.setQuery(changes);
+    lastVisit.url = location.hash;
+    reload();
+  }
   for (const [label, control] of Object.entries(controls)) {
     control.ariaLabel = label;
-    control.onchange = () => {
-      view.setQuery({ [control.name]: control.value });
-      lastVisit.url = location.hash;
-      reload();
-    };
+    control.onchange = () => apply({ [control.name]: control.value });
   }
   let timer = 0;
   const search = searchBox(view, (q) => {
@@ -79,6 +88,7 @@ function filterBar(view, tree, reload) {
     { class: "row table-filters" },
     search,
     Object.values(controls),
+    rangeFilters(view, tree, apply),
   );
 }
 
@@ -123,7 +133,7 @@ export async function list(view) {
   const results = paged(view, {
     remember: true,
     async load(cursor, signal) {
-      const found = await findProducts(view.query, cursor, signal);
+      const found = await findProducts(tree, view.query, cursor, signal);
       // The first product may have set the currency since the view was opened.
       if (!shop.currency) await loadShop(signal);
       return found;
@@ -142,7 +152,7 @@ export async function list(view) {
     /** @type {string | null | undefined} */
     let cursor;
     do {
-      const found = await findProducts(filters, cursor, view.signal, {
+      const found = await findProducts(tree, filters, cursor, view.signal, {
         brief: true,
       });
       if (filters !== view.query || !selection.set(found.items, true)) return;

@@ -1,7 +1,13 @@
 // Creates, edits and deletes a category.
 import { api, hasStatus, Problem } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { checkbox, field, formDialog, input } from "../../lib/forms.js";
+import {
+  checkbox,
+  field,
+  formDialog,
+  input,
+  mayDiscard,
+} from "../../lib/forms.js";
 import { go } from "../../lib/router.js";
 import { toast } from "../../lib/ui.js";
 import { Tree } from "./model.js";
@@ -17,6 +23,9 @@ const parentField = (tree, value, without) =>
   field(
     "Inside",
     tree.select({ name: "parent", none: "Main menu", value, without }),
+    without &&
+      tree.hasRuleWithin(without) &&
+      "A rule makes this category public, along with any that you move it into.",
   );
 
 /** @param {Tree} tree @param {string | null} parent */
@@ -55,7 +64,9 @@ export async function createCategory(tree, parent) {
     ))
   )
     return;
-  toast("Category created. Customers see it once it has an active product.");
+  toast(
+    "Category created. Customers see it once it has an active product or a rule.",
+  );
   go(["categories", key]);
 }
 
@@ -120,11 +131,12 @@ export async function editCategory(view, tree, category) {
   );
   if (!isSaved) return;
   toast("Category saved");
-  view.reload();
+  // The rule behind the dialog may have unsaved changes.
+  if (mayDiscard()) view.reload();
 }
 
 /** @param {Category} category */
-export async function deleteCategory({ key, name, parent }) {
+export async function deleteCategory({ key, name, parent, rule }) {
   const detail =
     "It still has subcategories or products, perhaps drafts or archived ones. Move them first.";
   const submit = () =>
@@ -138,6 +150,12 @@ export async function deleteCategory({ key, name, parent }) {
   const isDeleted = await formDialog(
     { title: `Delete ${name}?`, action: "Delete", danger: true, submit },
     h("p", {}, "Only an empty category can be deleted, so no product is lost."),
+    rule &&
+      h(
+        "p",
+        {},
+        "Its rule is deleted too. The products that match it stay in your catalog.",
+      ),
   );
   if (!isDeleted) return;
   toast(`Deleted ${name}`);

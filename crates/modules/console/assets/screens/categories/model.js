@@ -1,5 +1,5 @@
 // The category tree, built from the flat list of the API.
-import { api } from "../../lib/api.js";
+import { api, can } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 
 /** @typedef {Schemas["Category"]} Category */
@@ -21,7 +21,9 @@ export class Tree {
 
   /** @param {AbortSignal} [signal] */
   static async load(signal) {
-    return new Tree((await api.get("/v1/categories", { signal })).items);
+    // Only editors may read rules.
+    const query = { details: can("catalog:write") || null };
+    return new Tree((await api.get("/v1/categories", { query, signal })).items);
   }
 
   /** Returns subcategories in the order of a menu. @param {string | null} key `null` for the top level. */
@@ -50,6 +52,14 @@ export class Tree {
   /** Tells whether a category is `ancestor` or below it. @param {string} key @param {string} ancestor */
   isWithin(key, ancestor) {
     return this.path(key).some((category) => category.key === ancestor);
+  }
+
+  /** Tells whether a category or one below it has a rule. @param {string} key @returns {boolean} */
+  hasRuleWithin(key) {
+    return (
+      Boolean(this.byKey.get(key)?.rule) ||
+      this.children(key).some((child) => this.hasRuleWithin(child.key))
+    );
   }
 
   /** Creates a control to choose a category.

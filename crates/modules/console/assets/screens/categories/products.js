@@ -3,10 +3,19 @@ import { api, etagOf } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { field, formDialog } from "../../lib/forms.js";
 import { href } from "../../lib/router.js";
-import { badge, button, card, empty, paged, toast } from "../../lib/ui.js";
+import {
+  badge,
+  button,
+  card,
+  empty,
+  notice,
+  paged,
+  toast,
+} from "../../lib/ui.js";
 import { searchBox } from "../catalog/frame.js";
 import { thumbnail } from "../../lib/thumbnail.js";
 import { loadProduct, productsById, STATUSES } from "../catalog/product.js";
+import { describeRule } from "./conditions.js";
 import {
   dropTarget,
   entryRow,
@@ -18,6 +27,8 @@ import {
 /** @typedef {import("./model.js").Tree} Tree */
 
 const PAGE_SIZE = 20;
+/** Keeps URLs below the 8 kB that proxies allow. */
+const SLUGS_PER_REQUEST = 20;
 
 /** A product that can be dragged. */
 export class Item {
@@ -27,7 +38,7 @@ export class Item {
   }
 }
 
-/** Tells whether a product is listed in a category. @param {Tree} tree @param {string} key @param {{ categories: string[] }} product */
+/** Tells whether a product is assigned to a category, or to one below it. @param {Tree} tree @param {string} key @param {{ categories: string[] }} product */
 const isListed = (tree, key, { categories }) =>
   categories.some((own) => tree.isWithin(own, key));
 
@@ -46,16 +57,47 @@ async function move(tree, id, from, to) {
 }
 
 /** @param {View} view @param {Tree} tree @param {Schemas["Category"]} category */
-export async function productLists(view, tree, { key, featured = [] }) {
+export async function productLists(view, tree, { key, rule, featured = [] }) {
   /** @type {Map<string, Item>} The featured products by id. */
   const known = new Map();
 
+  /** @type {Set<string>} Ids of the products that are known not to match the rule. */
+  const unmatched = new Set();
+
+  /** @param {Item["fields"]} product */
+  const isByRule = (product) =>
+    Boolean(rule) &&
+    !isListed(tree, key, product) &&
+    !unmatched.has(product.id);
+
+  /** Only a search can tell whether a product matches. If it fails, the list of other products reports that.
+   * @param {Item["fields"][]} products */
+  async function checkRule(products) {
+    const pending = products.filter(isByRule);
+    while (pending.length > 0) {
+      const batch = pending.splice(0, SLUGS_PER_REQUEST);
+      const query = {
+        category: key,
+        slug: batch.map(({ slug }) => slug),
+        status: batch.every(({ status }) => status === "active")
+          ? null
+          : Object.keys(STATUSES),
+        limit: SLUGS_PER_REQUEST,
+      };
+      const found = await api
+        .get("/v1/search", { query, signal: view.signal })
+        .catch(() => undefined);
+      if (!found) return;
+      for (const { id } of batch)
+        if (!found.items.some((item) => item.id === id)) unmatched.add(id);
+    }
+  }
+
   /** @param {string[]} ids */
   async function learn(ids) {
-    for (const product of await productsById(
-      ids.filter((id) => !known.has(id)),
-    ))
-      known.set(product.id, new Item(product));
+    const products = await productsById(ids.filter((id) => !known.has(id)));
+    for (const product of products) known.set(product.id, new Item(product));
+    await checkRule(products);
   }
 
   /** @param {(ids: string[]) => string[]} change */
@@ -83,13 +125,19 @@ export async function productLists(view, tree, { key, featured = [] }) {
 
   /** @param {Item} item @param {string} [target] */
   async function askToMove(item, target) {
+    if (isByRule(item.fields))
+      return toast(
+        `${item.fields.name} is here because of the rule. Change the rule or the product instead.`,
+        "warn",
+      );
     /** @param {Values} values */
     async function submit({ category }) {
       const moved = await move(tree, item.fields.id, key, category);
       toast(`Moved ${item.fields.name} to ${tree.title(category)}`);
       item.fields.categories = moved.categories;
-      if (order.keys.includes(item.fields.id) && !tree.isWithin(category, key))
-        unfeature(item);
+      await checkRule([item.fields]);
+      const stays = tree.isWithin(category, key) || isByRule(item.fields);
+      if (order.keys.includes(item.fields.id) && !stays) unfeature(item);
       else render();
       others.refresh();
     }
@@ -110,9 +158,11 @@ export async function productLists(view, tree, { key, featured = [] }) {
   /** @param {Item} item @param {HTMLElement} action */
   function entry(item, action) {
     const { id, name: label, status, categories, images } = item.fields;
-    const warning = isListed(tree, key, item.fields)
-      ? status !== "active" && "Not active"
-      : "Not in this category";
+    const byRule = isByRule(item.fields);
+    const warning =
+      byRule || isListed(tree, key, item.fields)
+        ? status !== "active" && "Not active"
+        : "Not in this category";
     const text = h(
       "div",
       { class: "variant-name grow" },
@@ -124,12 +174,11 @@ export async function productLists(view, tree, { key, featured = [] }) {
       { class: "pictured grow" },
       thumbnail(images[0], 80),
       text,
-      warning && badge(warning, "warn"),
+      warning ? badge(warning, "warn") : byRule && badge("By rule", "info"),
     );
-    const actions = [
-      action,
-      button("Move to…", () => askToMove(item), { small: true }),
-    ];
+    const actions = [action];
+    if (!byRule)
+      actions.push(button("Move to…", () => askToMove(item), { small: true }));
     return { key: id, label, content, actions, drags: item };
   }
 
@@ -189,9 +238,11 @@ export async function productLists(view, tree, { key, featured = [] }) {
   const others = paged(view, {
     load(cursor, signal) {
       const q = view.query.get("q");
+      // With a status, variants that are not for sale could match the rule too.
+      const active = rule ? null : "active";
       const query = {
         category: key,
-        status: q ? Object.keys(STATUSES) : "active",
+        status: q ? Object.keys(STATUSES) : active,
         q,
         sort: q ? "relevance" : "newest",
         limit: PAGE_SIZE,
@@ -210,6 +261,7 @@ export async function productLists(view, tree, { key, featured = [] }) {
     others.restart();
   });
   const cards = [
+    rule && notice("info", `A rule adds products. ${describeRule(rule, tree)}`),
     card(
       {
         title: "Featured products",

@@ -4,7 +4,7 @@ import { fill, h } from "../../lib/dom.js";
 import { number } from "../../lib/format.js";
 import { mapParallel } from "../../lib/parallel.js";
 import { href } from "../../lib/router.js";
-import { card } from "../../lib/ui.js";
+import { badge, card } from "../../lib/ui.js";
 import { Tree } from "./model.js";
 import { placed, savedOrder, sortableList } from "./sortable.js";
 
@@ -53,7 +53,13 @@ export function subcategories(tree, parent, onSaved) {
             below.slice(0, 20).join(", "),
           ),
       );
-      return { key, label: name, content, drags: new Sibling(key) };
+      const mark = tree.byKey.get(key)?.rule && badge("Rule", "info");
+      return {
+        key,
+        label: name,
+        content: [content, mark],
+        drags: new Sibling(key),
+      };
     });
     fill(
       list,

@@ -112,3 +112,13 @@ for (const [locale, own, foreign] of [
     );
   });
 }
+
+test("a measurement can be negative, and keeps its decimals", () => {
+  check("en_US", "decimalIn", [
+    ["80", null, 80],
+    ["-0,0625", null, -0.0625],
+    ["1.125", null, 1.125],
+    ["1,125", null, /ambiguous/],
+    ["80 cm", null, /must be a number/],
+  ]);
+});

@@ -2,7 +2,7 @@
 import { fill, h } from "../../../lib/dom.js";
 import { number } from "../../../lib/format.js";
 import { field, input } from "../../../lib/forms.js";
-import { button, toast } from "../../../lib/ui.js";
+import { button, notice, toast } from "../../../lib/ui.js";
 import { entry, follow, suggestions } from "./controls.js";
 import { MAX_OPTIONS, MAX_VARIANTS, valuesOf } from "./draft.js";
 
@@ -45,7 +45,31 @@ export function optionsEditor(draft) {
     list.hidden = draft.options.length === 0;
     add.hidden = draft.options.length >= MAX_OPTIONS;
   });
-  return [list, h("div", { class: "row" }, add, names)];
+  const warnings = h("div", { class: "stack", role: "alert" });
+  follow(draft, "cells", () => {
+    const texts = draft.options.flatMap(spellingWarnings);
+    // A screen reader would otherwise repeat them after each keystroke.
+    if (texts.join("") !== warnings.textContent)
+      fill(
+        warnings,
+        texts.map((text) => notice("warn", text)),
+      );
+  });
+  return [list, warnings, h("div", { class: "row" }, add, names)];
+}
+
+/** Names the values that filters cannot tell apart, such as "M" and "m". @param {Option} option */
+function spellingWarnings(option) {
+  /** @type {Map<string, string>} */
+  const firstSpellings = new Map();
+  return valuesOf(option).flatMap(({ text }) => {
+    const folded = text.trim().toLowerCase().normalize();
+    const first = firstSpellings.get(folded) ?? text;
+    firstSpellings.set(folded, first);
+    return first === text
+      ? []
+      : `Your shop’s filters treat “${first}” and “${text}” as one value. If they mean different things, rename one.`;
+  });
 }
 
 /** @param {Draft} draft @param {Option} option @param {string} list */
