@@ -260,6 +260,8 @@ impl Job<'_> {
             let factor = surprises::IMPORT_PRICE_FACTOR;
             let found = surprises::find(current, write, &plan.rows, factor, context.now);
             plan.warnings.extend(found);
+            plan.warnings
+                .extend(surprises::similar_options(write, &plan.rows));
         }
         let planned = Planned::new(at, plan, write, &self.run.options);
         match prepared {

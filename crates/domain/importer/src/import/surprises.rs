@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use stanchion_catalog::{Product, Sale, Status, VariantFields, Write, currency};
 use stanchion_kernel::Timestamp;
+use unicode_normalization::UnicodeNormalization as _;
 
 use crate::plan::Row;
 use crate::shop_file::{Warning, has_ended};
@@ -128,6 +129,36 @@ pub(super) fn find(
         let line = lines.get(&Some(&*fields.sku)).copied();
         for (kind, example) in compare(old, Offer { fields, status }, code, max_price_factor, now) {
             found.push((line.unwrap_or(first_line), kind, example));
+        }
+    }
+    found
+}
+
+/// Finds the values of an option that the search's filters treat as one, such as `M` and `m`, if a written variant has one of them.
+pub(super) fn similar_options(write: &Write, rows: &[Row]) -> Vec<(u64, &'static str, String)> {
+    let mut found = Vec::new();
+    // These include the values of the variants that stay as they are.
+    for option in &write.fields.options {
+        let name = &option.name;
+        let variant_with = |value: &String| {
+            let mut written = write.variants.iter().map(|new| &new.fields);
+            written.find(|fields| fields.options.get(name) == Some(value))
+        };
+        let mut spellings = HashMap::<String, &String>::new();
+        for value in &option.values {
+            let folded = value.trim().to_lowercase().nfc().collect();
+            if let Some(other) = spellings.insert(folded, value)
+                && let Some(VariantFields { sku, .. }) =
+                    variant_with(value).or_else(|| variant_with(other))
+            {
+                let row = rows.iter().find(|row| row.sku.as_ref() == Some(sku));
+                let line = row.or(rows.first()).map_or(0, |row| row.line);
+                found.push((
+                    line,
+                    "similar_options",
+                    format!("{sku}: {name} {other} and {value}"),
+                ));
+            }
         }
     }
     found
