@@ -77,6 +77,9 @@ impl Matches {
             }
         }
         matches.choose_type_word(index)?;
+        if !query.includes_weak_matches {
+            matches.decide_on_tags(index)?;
+        }
         if matches.whole.is_clear() {
             matches.drop_words(index, query, visible)?;
         }
@@ -139,6 +142,11 @@ impl Matches {
             let completing = index.with_prefix(FIELDS.name, start)?;
             matches.neighbors.push(completing);
         }
+        if let Some(at) = matches.plan.ignores_tags_for
+            && let Some(word) = matches.words.get_mut(at)
+        {
+            word.ignore_tags(index, word.find_trusted(index)?)?;
+        }
         if let Some(word) = matches.type_word() {
             matches.heads = word.find_heads(index)?;
         }
@@ -163,6 +171,9 @@ impl Matches {
         let mut sets = self.words(false).map(|word| word.within(scope));
         let mut docs = sets.next().cloned().unwrap_or_else(|| index.none());
         sets.for_each(|set| docs.intersect_with(set));
+        if let Some(word) = self.type_word() {
+            docs.difference_with(&word.only_tagged);
+        }
         docs.union_with(&self.whole);
         docs
     }

@@ -1,5 +1,6 @@
 //! The fields of the index, and the documents of variants.
 
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use stanchion_kernel::Uuid;
@@ -13,10 +14,13 @@ use crate::model::{Attribute, Product, Variant};
 use crate::terms::{Analyzer, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
-pub(crate) const FORMAT: u32 = 9;
+pub(crate) const FORMAT: u32 = 10;
 /// Largest size of the terms that the documents of one product repeat, in bytes. Without it, a few megabytes of attributes and 2,048
 /// variants would need gigabytes.
 const MAX_REPEATED_BYTES: usize = 128 << 20;
+/// The attributes in which imports store a shop's tags and Shopify's standard category. Both often name other types of product, as in
+/// `jeans and a nice top` and "Table & Bar Stools".
+const MARKETING_TAGS: [&str; 2] = ["tags", "product_category"];
 
 pub(crate) static FIELDS: LazyLock<Fields> = LazyLock::new(Fields::new);
 
@@ -43,6 +47,8 @@ pub(crate) struct Fields {
     pub(crate) head: Field,
     /// Terms of the categories, the options and the attributes.
     pub(crate) labels: Field,
+    /// Terms and heads of the labels other than [`MARKETING_TAGS`]. They are repeated here, so that most words need only one lookup.
+    pub(crate) trusted_labels: Field,
     /// Terms of the product's and the variant's description.
     pub(crate) description: Field,
     /// Each [`Tag`].
@@ -71,6 +77,7 @@ impl Fields {
             name: builder.add_text_field("name", indexed("whitespace")),
             head: builder.add_text_field("head", indexed("whitespace")),
             labels: builder.add_text_field("labels", indexed("whitespace")),
+            trusted_labels: builder.add_text_field("trusted_labels", indexed("whitespace")),
             description: builder.add_text_field("description", indexed("whitespace")),
             tags: builder.add_text_field("tags", indexed("raw")),
             values: builder.add_text_field(VALUES, FAST),
@@ -100,6 +107,8 @@ pub(crate) enum Tag {
     Code = b'c' as isize,
     /// The [`value_key`] of an attribute or a category.
     Value = b'v' as isize,
+    /// The [`CategoryPaths::stamp`] of a category.
+    CategoryPath = b'h' as isize,
 }
 
 impl Tag {
@@ -146,12 +155,39 @@ pub(crate) fn id_text(id: Uuid) -> String {
     id.simple().to_string()
 }
 
+/// The words by which each category is found: the names of its ancestors and its own, such as `Men/Tops`.
+#[derive(Default)]
+pub(crate) struct CategoryPaths(pub(crate) BTreeMap<String, String>);
+
+impl CategoryPaths {
+    /// A product can arrive before its new category, whose path is usually its key.
+    fn get<'a>(&'a self, key: &'a str) -> &'a str {
+        self.0.get(key).map_or(key, String::as_str)
+    }
+
+    /// Returns a text that records which path a product was indexed with. The index itself thus knows what a rename has made outdated,
+    /// even after a restart.
+    fn stamp(&self, key: &str) -> String {
+        format!("{:x} {key}", hash(self.get(key)))
+    }
+
+    pub(crate) fn is_current(&self, stamp: &str) -> bool {
+        stamp
+            .split_once(' ')
+            .is_some_and(|(_, key)| self.stamp(key) == stamp)
+    }
+}
+
 /// Texts of a document, each with its field.
 type Texts = Vec<(Field, String)>;
 
 /// Creates a document for each variant of a product.
-pub(crate) fn documents(analyzer: &Analyzer, product: &Product) -> Vec<TantivyDocument> {
-    let mut common = product_texts(analyzer, product);
+pub(crate) fn documents(
+    analyzer: &Analyzer,
+    paths: &CategoryPaths,
+    product: &Product,
+) -> Vec<TantivyDocument> {
+    let mut common = product_texts(analyzer, paths, product);
     let mut room = MAX_REPEATED_BYTES / product.variants.len().max(1);
     common.retain(|(_, text)| {
         let fits = text.len() <= room;
@@ -180,7 +216,7 @@ pub(crate) fn documents(analyzer: &Analyzer, product: &Product) -> Vec<TantivyDo
 }
 
 /// Analyzes the fields that all variants have in common. The most important ones come first.
-fn product_texts(analyzer: &Analyzer, product: &Product) -> Texts {
+fn product_texts(analyzer: &Analyzer, paths: &CategoryPaths, product: &Product) -> Texts {
     let fields = &*FIELDS;
     let has_image = product.has_image.to_string();
     let [name, head, weak] = analyzer.name_terms(&product.name);
@@ -192,13 +228,16 @@ fn product_texts(analyzer: &Analyzer, product: &Product) -> Texts {
         (fields.name_key, product.name_key.clone()),
         (fields.name, name),
         (fields.head, head),
+        (fields.trusted_labels, weak.clone()),
         (fields.labels, weak),
     ];
     for category in &product.categories {
         texts.push((fields.values, format!(":{category}")));
         texts.push((fields.tags, Tag::value("", category)));
-        texts.push((fields.labels, analyzer.body_terms(category)));
-        texts.push((fields.head, analyzer.label_head_terms(category).join(" ")));
+        texts.push((fields.tags, Tag::CategoryPath.text(&paths.stamp(category))));
+    }
+    for category in &product.categories {
+        add_trusted_label(&mut texts, analyzer, paths.get(category));
     }
     add_attributes(&mut texts, analyzer, &product.attributes);
     texts.push((
@@ -231,11 +270,28 @@ fn add_attributes(texts: &mut Texts, analyzer: &Analyzer, attributes: &[Attribut
         let Attribute { name, value, .. } = attribute;
         texts.push((FIELDS.values, format!("{name}:{value}")));
         texts.push((FIELDS.tags, Tag::value(name, value)));
-        if attribute.is_text {
-            texts.push((FIELDS.labels, analyzer.body_terms(value)));
+        if !attribute.is_text {
+            continue;
+        }
+        if MARKETING_TAGS
+            .iter()
+            .any(|tags| tags.eq_ignore_ascii_case(name))
+        {
+            texts.push((FIELDS.labels, analyzer.tag_terms(value)));
             texts.push((FIELDS.head, analyzer.label_head_terms(value).join(" ")));
+        } else {
+            add_trusted_label(texts, analyzer, value);
         }
     }
+}
+
+fn add_trusted_label(texts: &mut Texts, analyzer: &Analyzer, label: &str) {
+    let terms = analyzer.body_terms(label);
+    let head = analyzer.label_head_terms(label).join(" ");
+    let both = format!("{terms} {head}");
+    texts.push((FIELDS.labels, terms));
+    texts.push((FIELDS.head, head));
+    texts.push((FIELDS.trusted_labels, both));
 }
 
 fn numbers(product: &Product, variant: &Variant, is_first: bool) -> [u64; NUMBERS.len()] {

@@ -14,7 +14,9 @@ use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
 use crate::model::{PriceRange, SearchError};
 use crate::postings::{BITS, Postings};
-use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, category_hash, value_key};
+use crate::schema::{
+    CategoryPaths, FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, category_hash, value_key,
+};
 use crate::terms::Analyzer;
 
 /// Largest number of ancestors of a category. It ends the walk through a damaged tree.
@@ -243,6 +245,20 @@ impl Snapshot {
         let below = self.parents.keys().filter(is_below).map(String::as_str);
         let names = below.chain([category]).map(|name| Tag::value("", name));
         self.with_any(FIELDS.tags, &names.collect::<Vec<_>>())
+    }
+
+    /// Finds the documents that were indexed with another path for one of their categories.
+    pub(crate) fn with_outdated_paths(&self, paths: &CategoryPaths) -> Result<Docs, SearchError> {
+        let mut terms = BTreeSet::new();
+        for segment in self.segments.iter() {
+            let stamps = segment
+                .postings
+                .terms(FIELDS.tags, &Tag::CategoryPath.text(""))?;
+            let outdated = stamps.iter().filter(|stamp| !paths.is_current(stamp));
+            terms.extend(outdated.map(|stamp| Tag::CategoryPath.text(stamp)));
+        }
+        let statuses: Vec<String> = self.statuses.keys().cloned().collect();
+        Ok(&self.with_any(FIELDS.tags, &terms)? & &self.with_statuses(&statuses))
     }
 
     /// Finds the documents with one of the terms, including deleted ones.

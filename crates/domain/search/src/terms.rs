@@ -2,6 +2,7 @@
 //!
 //! The index contains each word as it is written, for exact matches and prefixes. It also contains derived forms, such as stems.
 
+mod adjectives;
 mod html;
 mod language;
 mod numbers;
@@ -23,6 +24,8 @@ const DERIVED: &str = "·";
 
 /// Mark of the end of a compound. The letters follow in reverse, so that a prefix finds all compounds with an ending.
 const ENDING: &str = "‹";
+/// The same for a German adjective whose suffix looks like a noun.
+const ADJECTIVE_ENDING: &str = "«";
 /// Prefix that tells the head of a label from that of a name.
 const LABEL_HEAD: &str = ":";
 /// Shortest first part and shortest last part of a compound, in characters. `Hering` is not a `Ring`.
@@ -81,6 +84,13 @@ impl Analyzer {
         collector.terms
     }
 
+    /// Returns the terms of a marketing tag, separated by spaces. Like those of a name, they show which words are neighbors.
+    pub(crate) fn tag_terms(&self, tag: &str) -> String {
+        let mut collector = self.collector(true);
+        collector.add_text(&self.split(tag));
+        collector.terms + &collector.weak
+    }
+
     /// Returns the terms of plain text or HTML, separated by spaces.
     pub(crate) fn body_terms(&self, text: &str) -> String {
         let mut collector = self.collector(false);
@@ -135,15 +145,23 @@ impl Collector {
         for pair in words.windows(2).filter(|pair| are_characters(pair)) {
             self.add(&join(pair));
         }
-        words.iter().for_each(|word| self.add(&word.text));
+        for word in words {
+            self.add(&word.text);
+            if !word.suffix.is_empty() {
+                self.add(&[&word.text, word.suffix].concat());
+            }
+        }
     }
 
     fn add_text(&mut self, words: &[Word]) {
         for (at, word) in words.iter().enumerate() {
             let parts = word.parts();
-            let spellings = [word.text.as_str()]
-                .into_iter()
-                .chain(word.transliterated.as_deref());
+            if word.suffix.is_empty() {
+                self.add_word(&word.text);
+            } else {
+                self.add_with_suffix(word, words[..at].last());
+            }
+            let spellings = word.transliterated.as_deref().into_iter();
             spellings
                 .chain(parts.iter().copied())
                 .for_each(|text| self.add_word(text));
@@ -180,7 +198,7 @@ impl Collector {
 
     /// Adds the end of each word that may be a compound noun.
     fn add_endings(&mut self, words: &[Word]) {
-        // German writes its nouns with a capital letter, which keeps `Tisch` from finding `praktisch`.
+        // German writes its nouns with a capital letter, which keeps most other words out.
         let is_capital = |word: &Word| {
             word.written
                 .as_ref()
@@ -188,10 +206,17 @@ impl Collector {
         };
         let marks_nouns = self.language == Language::GERMAN && words.iter().any(is_capital);
         for word in words.iter().filter(|word| !marks_nouns || is_capital(word)) {
+            let is_adjective =
+                self.language == Language::GERMAN && adjectives::ends_like_noun(&word.text);
+            let mark = if is_adjective {
+                ADJECTIVE_ENDING
+            } else {
+                ENDING
+            };
             let forms = self.language.forms(&word.text).into_iter();
             for form in forms.chain(written_stem(self.language, word)) {
                 let end: String = form.chars().skip(MIN_PART).collect();
-                ending(&end).iter().for_each(|term| self.add(term));
+                ending(mark, &end).iter().for_each(|term| self.add(term));
             }
         }
     }
@@ -199,6 +224,23 @@ impl Collector {
     fn add_word(&mut self, word: &str) {
         self.add_stems(word);
         self.add(word);
+    }
+
+    /// Adds a word such as `S24+`, for which `s24` is a match but not an exact one.
+    fn add_with_suffix(&mut self, word: &Word, previous: Option<&Word>) {
+        let written = [&word.text, word.suffix].concat();
+        self.add(&written);
+        self.add_stems(&word.text);
+        self.add_derived(&word.text);
+        // Typos are corrected only to words that consist of letters.
+        self.weak.extend([&word.text, " "]);
+        // `SPF50+` and `SPF 50+` find each other.
+        if let Some(last) = word.parts().last() {
+            self.add_derived(&[last, word.suffix].concat());
+        }
+        if let Some(previous) = previous.filter(|previous| previous.can_join(word)) {
+            self.add_derived(&format!("{}{written}", previous.text));
+        }
     }
 
     /// Adds the joined form of two neighbors. All pairs of the body would double the size of the index.
@@ -218,9 +260,18 @@ impl Collector {
 }
 
 /// Returns the term for the end of a compound, unless it is too short.
-fn ending(end: &str) -> Option<String> {
+fn ending(mark: &str, end: &str) -> Option<String> {
     let is_word = end.chars().count() >= MIN_PART && !end.contains(char::is_numeric);
-    is_word.then(|| ENDING.chars().chain(end.chars().rev()).collect())
+    is_word.then(|| mark.chars().chain(end.chars().rev()).collect())
+}
+
+/// Returns the prefixes of the terms of compounds that end with a word.
+fn wanted_endings(word: &str) -> Vec<String> {
+    let mut endings: Vec<String> = ending(ENDING, word).into_iter().collect();
+    if adjectives::is_more_than_suffix(word) {
+        endings.extend(ending(ADJECTIVE_ENDING, word));
+    }
+    endings
 }
 
 /// Stems a word before it is folded, because the rules of Snowball know `kitapları` but not `kitaplari`.
@@ -246,21 +297,21 @@ fn are_characters(words: &[Word]) -> bool {
     words.iter().all(|word| word.script.is_some())
 }
 
-/// Returns a form of a text that is the same for all its spellings. Only separators between numbers count.
+/// Returns a form of a text that is the same for all its spellings. Only suffixes and separators between numbers count.
 pub(crate) fn whole(text: &str) -> String {
     whole_of(text, &split(text))
 }
 
 fn whole_of(text: &str, words: &[Word]) -> String {
-    let mut whole = words
-        .first()
-        .map_or(text.trim(), |first| &first.text)
-        .to_owned();
+    let mut whole = words.first().map_or_else(
+        || text.trim().to_owned(),
+        |first| [&first.text, first.suffix].concat(),
+    );
     for pair in words.windows(2) {
         if pair[0].digits_towards(&pair[1]) == 2 {
             whole.push(' ');
         }
-        whole.push_str(&pair[1].text);
+        whole.extend([&pair[1].text, pair[1].suffix]);
     }
     whole
 }

@@ -1,6 +1,6 @@
 //! Changes of an index.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use tantivy::{
 
 use crate::directory::Location;
 use crate::model::{Product, SearchError};
-use crate::schema::{FIELDS, FORMAT, Tag, documents, hash, id_text};
+use crate::schema::{CategoryPaths, FIELDS, FORMAT, Tag, documents, hash, id_text};
 use crate::snapshot::Snapshot;
 use crate::terms::{Analyzer, Synonyms};
 
@@ -35,6 +35,7 @@ pub struct Writer {
     writer: IndexWriter,
     reader: IndexReader,
     snapshot: Snapshot,
+    category_paths: CategoryPaths,
     /// Size of the documents that were added since the queue was last known to be empty.
     queued_bytes: usize,
     /// Whether the index has no commit yet.
@@ -110,6 +111,7 @@ impl Writer {
             writer,
             reader: reader.doc_store_cache_num_blocks(0).try_into()?,
             snapshot: Snapshot::empty(analyzer),
+            category_paths: CategoryPaths::default(),
             queued_bytes: 0,
             is_new: false,
         })
@@ -120,7 +122,7 @@ impl Writer {
     /// # Errors
     /// If an earlier write has failed.
     pub fn add(&mut self, product: &Product) -> Result<(), SearchError> {
-        let documents = documents(&self.snapshot.analyzer, product);
+        let documents = documents(&self.snapshot.analyzer, &self.category_paths, product);
         self.queued_bytes += documents.iter().map(document_bytes).sum::<usize>();
         self.writer
             .run(documents.into_iter().map(UserOperation::Add))?;
@@ -175,6 +177,19 @@ impl Writer {
     /// Replaces the parent of each category. There are none after the index is opened, and they need no commit.
     pub fn set_parents(&mut self, parents: BTreeMap<String, String>) -> Result<(), SearchError> {
         self.snapshot.set_parents(parents)
+    }
+
+    /// Sets the text by which each category's products are found, such as `Men/Tops`. A category without one is found by its key.
+    ///
+    /// It applies to products added from now on. Returns those of the last commit that have another text, and must be replaced.
+    pub fn set_category_paths(
+        &mut self,
+        paths: BTreeMap<String, String>,
+    ) -> Result<BTreeSet<Uuid>, SearchError> {
+        self.category_paths = CategoryPaths(paths);
+        let outdated = self.snapshot.with_outdated_paths(&self.category_paths)?;
+        let docs = self.snapshot.docs(&outdated);
+        Ok(docs.map(|doc| Uuid::from_u128(doc.row.id)).collect())
     }
 
     /// Replaces the synonyms. There are none after the index is opened, and they need no commit.

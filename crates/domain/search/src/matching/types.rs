@@ -6,7 +6,7 @@ use foldhash::HashSet;
 
 use super::Matches;
 use super::word::{Tier, Word};
-use crate::model::{SearchError, TypeRule};
+use crate::model::{Scope, SearchError, TypeRule};
 use crate::schema::FIELDS;
 use crate::snapshot::{Docs, Snapshot};
 
@@ -14,6 +14,10 @@ use crate::snapshot::{Docs, Snapshot};
 const NAMES_PER_HEAD: usize = 4;
 /// Number of matches with a type as their head that is enough to set the other matches aside, however many those are.
 const ENOUGH_HEADS: usize = 3;
+/// Number of names with a word as their head from which its marketing tags are ignored without further evidence.
+const MANY_HEADS: usize = 5;
+/// With fewer heads, a word that is a tag on more products than this for each head is taken for a property, such as `waterproof`.
+const MAX_TAGGED_PER_HEAD: usize = 10;
 
 /// Finds the documents that have a word as their head, if it names a type.
 fn heads_of_type(index: &Snapshot, word: &Word) -> Result<Option<Docs>, SearchError> {
@@ -43,12 +47,60 @@ impl Matches {
         Ok(())
     }
 
+    /// Ignores the type word's marketing tags if the names leave little doubt that it is a type. A top with the tag `jeans and a nice top`
+    /// is then only similar to `jeans`. This comes before words are dropped, or a pink top would be the only match for `pink jeans`.
+    pub(super) fn decide_on_tags(&mut self, index: &Snapshot) -> Result<(), SearchError> {
+        let Some(at) = self.plan.type_word else {
+            return Ok(());
+        };
+        let word = &self.words[at];
+        let heads = index.count_products(&self.heads);
+        let is_modifier = index.analyzer.language().is_modifier(&word.wanted.text);
+        if heads < 2 || is_modifier || self.may_name_another_type(index, at)? {
+            return Ok(());
+        }
+        let trusted = word.find_trusted(index)?;
+        if heads < MANY_HEADS {
+            let tagged =
+                index.count_products(word.up_to(Tier::Label)) - index.count_products(&trusted);
+            let is_mostly_head = 2 * heads >= index.count_products(word.up_to(Tier::Name));
+            let may_be_property = !is_mostly_head || tagged > MAX_TAGGED_PER_HEAD * heads;
+            // A category such as "Jeans" settles it.
+            if may_be_property
+                && word
+                    .find_label_heads(index, FIELDS.trusted_labels)?
+                    .is_disjoint(&self.heads)
+            {
+                return Ok(());
+            }
+        }
+        self.plan.ignores_tags_for = Some(at);
+        self.words[at].ignore_tags(index, trusted)
+    }
+
+    /// Whether the type word `at` may be a part of another type's name, which only tags have. Selling dresses and body wash is no reason
+    /// to hide the products that are tagged `dress shoes` or `face wash`.
+    fn may_name_another_type(&self, index: &Snapshot, at: usize) -> Result<bool, SearchError> {
+        let complete = self.with_kept_words(index, Scope::Labels);
+        if !complete.is_disjoint(&self.heads) {
+            return Ok(false);
+        }
+        let language = index.analyzer.language();
+        let mut likelier = self.possible_types.iter().take_while(|other| **other != at);
+        if likelier.any(|other| !language.is_modifier(&self.words[*other].wanted.text)) {
+            return Ok(true);
+        }
+        let with_neighbor = index.with_any(FIELDS.labels, &self.words[at].wanted.joined)?;
+        Ok(!with_neighbor.is_disjoint(self.words[at].docs())
+            && with_neighbor.is_disjoint(&self.heads))
+    }
+
     /// Whether no product of the type has any other word of the text. The shop may then have another name for what the shopper wants: an
     /// `acme stove` is more likely an "Acme range" that is described as a stove than a stove of any brand.
     pub(super) fn is_type_isolated(&self) -> bool {
         self.type_word().is_some_and(|word| {
-            let of_type = word.up_to(Tier::LabelPrefix);
-            let is_shared = |word: &&Word| !word.docs().is_disjoint(of_type);
+            let of_type = word.up_to(Tier::LabelPrefix) | &word.only_tagged;
+            let is_shared = |word: &&Word| !word.docs().is_disjoint(&of_type);
             self.words.iter().filter(is_shared).count() == 1
         })
     }
@@ -119,8 +171,12 @@ impl Matches {
             return Ok(());
         }
         doubtful.difference_with(&self.as_typed);
-        let label_heads = index.analyzer.label_head_terms(&word.wanted.text);
-        doubtful.difference_with(&index.with_any(FIELDS.head, &label_heads)?);
+        let label_heads = if self.plan.ignores_tags_for == self.plan.type_word {
+            FIELDS.trusted_labels
+        } else {
+            FIELDS.head
+        };
+        doubtful.difference_with(&word.find_label_heads(index, label_heads)?);
         // Grammar cannot tell a "Table lamp" from a "Table Oslo", but only one of them shares its category with other tables.
         let categories = main_categories(index, &self.heads);
         for doc in index.docs(&doubtful) {

@@ -33,6 +33,8 @@ pub(super) struct Word {
     pub(super) tiers: [Docs; TIERS],
     /// The documents that contain it in any field, but not just as a prefix.
     unabridged: Docs,
+    /// The documents that [`Word::ignore_tags`] has moved to [`Tier::Description`].
+    pub(super) only_tagged: Docs,
 }
 
 impl Word {
@@ -42,7 +44,8 @@ impl Word {
         visible: &Docs,
     ) -> Result<Self, SearchError> {
         let mut tiers: [Docs; TIERS] = Default::default();
-        let [name, labels, description] = find_unabridged(index, &wanted, visible)?;
+        let fields = [FIELDS.name, FIELDS.labels, FIELDS.description];
+        let [name, labels, description] = find_unabridged(index, fields, &wanted, visible)?;
         let mut unabridged = &name | &labels;
         unabridged.union_with(&description);
         unabridged.intersect_with(visible);
@@ -50,14 +53,16 @@ impl Word {
         tiers[Tier::Name as usize] = name;
         tiers[Tier::Label as usize] = labels;
         tiers[Tier::Description as usize] = description;
-        if wanted.is_prefix {
-            let prefixed = |field| index.with_prefix(field, &wanted.text);
+        let has_suffix = !wanted.without_suffix.is_empty();
+        if wanted.is_prefix || has_suffix {
+            let prefixed = |field| with_start(index, field, &wanted);
             tiers[Tier::NamePrefix as usize] = prefixed(FIELDS.name)?;
             tiers[Tier::LabelPrefix as usize] = prefixed(FIELDS.labels)?;
             if wanted.is_last && unabridged.is_clear() {
                 tiers[Tier::LabelPrefix as usize] |= find_unfinished_compound(index, &wanted)?;
             }
-            if wanted.is_last && wanted.text.chars().count() >= MIN_DESCRIPTION_PREFIX {
+            let is_long = wanted.text.chars().count() >= MIN_DESCRIPTION_PREFIX;
+            if has_suffix || (wanted.is_last && is_long) {
                 tiers[Tier::DescriptionPrefix as usize] = prefixed(FIELDS.description)?;
             }
         }
@@ -71,7 +76,51 @@ impl Word {
             wanted,
             tiers,
             unabridged,
+            only_tagged: Docs::new(),
         })
+    }
+
+    /// Finds the documents that contain it in their name, or in a label other than a marketing tag.
+    pub(super) fn find_trusted(&self, index: &Snapshot) -> Result<Docs, SearchError> {
+        let all = self.up_to(Tier::Label);
+        let mut docs = self.up_to(Tier::Name).clone();
+        if !all.is_subset(&docs) {
+            docs.union_with(&with_any_form(index, FIELDS.trusted_labels, &self.wanted)?);
+        }
+        if !self.wanted.phrases.is_empty() && !all.is_subset(&docs) {
+            let fields = [FIELDS.name, FIELDS.trusted_labels];
+            let [_, labels] = find_unabridged(index, fields, &self.wanted, all)?;
+            docs.union_with(&labels);
+        }
+        docs.intersect_with(all);
+        Ok(docs)
+    }
+
+    /// Makes marketing tags count as little as descriptions. `trusted` is the result of [`Word::find_trusted`].
+    pub(super) fn ignore_tags(
+        &mut self,
+        index: &Snapshot,
+        mut trusted: Docs,
+    ) -> Result<(), SearchError> {
+        let mut only_tagged = self.up_to(Tier::LabelPrefix).clone();
+        if trusted == *self.up_to(Tier::Label) {
+            trusted.union_with(self.up_to(Tier::NamePrefix));
+        } else {
+            self.tiers[Tier::Label as usize].intersect_with(&trusted);
+        }
+        for (tier, field) in [
+            (Tier::NamePrefix, FIELDS.name),
+            (Tier::LabelPrefix, FIELDS.trusted_labels),
+        ] {
+            let docs = &mut self.tiers[tier as usize];
+            if !docs.is_subset(&trusted) {
+                trusted.union_with(&with_start(index, field, &self.wanted)?);
+                docs.intersect_with(&trusted);
+            }
+        }
+        only_tagged.difference_with(&trusted);
+        self.only_tagged = only_tagged;
+        Ok(())
     }
 
     /// Returns the documents that contain it in any way.
@@ -102,6 +151,15 @@ impl Word {
         Some(lacking.sum()).filter(|tier| *tier < TIERS)
     }
 
+    /// Finds the documents that have it as the head of a label, including deleted ones.
+    pub(super) fn find_label_heads(
+        &self,
+        index: &Snapshot,
+        field: Field,
+    ) -> Result<Docs, SearchError> {
+        index.with_any(field, &index.analyzer.label_head_terms(&self.wanted.text))
+    }
+
     /// Finds the documents that have it as the head of their name.
     pub(super) fn find_heads(&self, index: &Snapshot) -> Result<Docs, SearchError> {
         let mut docs = with_any_form(index, FIELDS.head, &self.wanted)?;
@@ -113,15 +171,17 @@ impl Word {
     }
 }
 
-/// Finds a word in names, in labels and in descriptions. A phrase that is spread over several of them counts for the last one.
-fn find_unabridged(
+/// Finds a word in each of the fields. A phrase that is spread over several of them counts for the last one.
+fn find_unabridged<const N: usize>(
     index: &Snapshot,
+    fields: [Field; N],
     wanted: &Wanted,
     visible: &Docs,
-) -> Result<[Docs; 3], SearchError> {
-    let fields = [FIELDS.name, FIELDS.labels, FIELDS.description];
-    let [name, labels, description] = fields.map(|field| with_any_form(index, field, wanted));
-    let mut found = [name?, labels?, description?];
+) -> Result<[Docs; N], SearchError> {
+    let mut found = fields.map(|_| Docs::new());
+    for (docs, field) in found.iter_mut().zip(fields) {
+        *docs = with_any_form(index, field, wanted)?;
+    }
     'phrases: for phrase in &wanted.phrases {
         let mut with_phrase = fields.map(|_| visible.clone());
         for terms in phrase {
@@ -156,8 +216,22 @@ fn find_unfinished_compound(index: &Snapshot, wanted: &Wanted) -> Result<Docs, S
     Ok(docs)
 }
 
+/// Finds the words that start like the wanted one: `capri` for `cap`, and `s24` for `s24+`.
+fn with_start(index: &Snapshot, field: Field, wanted: &Wanted) -> Result<Docs, SearchError> {
+    if wanted.is_prefix {
+        index.with_prefix(field, &wanted.text)
+    } else {
+        index.with_any(field, &wanted.without_suffix)
+    }
+}
+
 fn with_any_form(index: &Snapshot, field: Field, wanted: &Wanted) -> Result<Docs, SearchError> {
-    let mut docs = index.with_any(field, wanted.exact.iter().chain(&wanted.forms))?;
+    let terms = wanted
+        .exact
+        .iter()
+        .chain(&wanted.forms)
+        .chain(&wanted.joined);
+    let mut docs = index.with_any(field, terms)?;
     for ending in &wanted.endings {
         docs.union_with(&index.with_prefix(field, ending)?);
     }

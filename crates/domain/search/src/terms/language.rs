@@ -50,6 +50,21 @@ const FRENCH: Endings = &[
     ("nche", "nc"), ("nches", "nc"), ("gue", "g"), ("gues", "g"), ("ive", "if"), ("ives", "if"),
 ];
 
+/// Colors, materials, sizes and claims that shops append to a name. Those that are also products, such as `cream`, are missing.
+#[rustfmt::skip]
+const ENGLISH_MODIFIERS: &[&str] = &[
+    "beige", "black", "blue", "brown", "burgundy", "ecru", "gold", "gray", "green", "grey", "indigo", "ivory", "khaki", "multi", "navy",
+    "pink", "purple", "red", "silver", "taupe", "teal", "white", "yellow", "dark", "washed", "floral", "striped",
+    "brass", "cashmere", "cotton", "leather", "linen", "oak", "satin", "silk", "suede", "teak", "velvet", "wool",
+    "small", "medium", "large", "petite", "tall", "xs", "xl", "xxl", "size", "fl", "oz", "spf",
+    "natural", "new", "organic", "sale", "unisex", "unscented", "vegan",
+];
+#[rustfmt::skip]
+const GERMAN_MODIFIERS: &[&str] = &[
+    "beige", "blau", "braun", "gelb", "gold", "grau", "grun", "rosa", "rot", "schwarz", "silber", "weiss",
+    "baumwolle", "eiche", "leder", "leinen", "seide", "gross", "klein", "bio", "natur", "neu", "vegan",
+];
+
 impl Language {
     /// English.
     pub const ENGLISH: Self = Self("en");
@@ -142,6 +157,15 @@ impl Language {
             self.0,
             "ar" | "ca" | "es" | "fa" | "fr" | "ga" | "id" | "it" | "pl" | "pt" | "ro"
         )
+    }
+
+    /// Whether a folded word describes a product even at the end of its name, like the `black` of "Luna Dress Black".
+    pub(crate) fn is_modifier(self, word: &str) -> bool {
+        match self.0 {
+            "en" => ENGLISH_MODIFIERS.contains(&word),
+            "de" => GERMAN_MODIFIERS.contains(&word),
+            _ => false,
+        }
     }
 
     /// Whether a folded word says nothing about a product by itself.

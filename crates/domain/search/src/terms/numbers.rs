@@ -62,6 +62,7 @@ fn merge_by(words: Vec<Word>, rule: Rule) -> Vec<Word> {
                 word.may_be_two = between == Some(' ') && word.text.len() > 1;
                 word.text.extend([joint, &next.text]);
                 word.symbol = next.symbol;
+                word.suffix = next.suffix;
             }
             _ => merged.push(next),
         }

@@ -14,6 +14,7 @@ pub(super) fn is_stop_word(language: Language, words: &[Word], at: usize) -> boo
     };
     word.gap == Gap::Space
         && ends_freely
+        && word.suffix.is_empty()
         && language.is_stop_word(&word.text)
         && !is_unit(words, at)
 }
@@ -59,7 +60,7 @@ pub(super) fn possible_heads(language: Language, words: &[Word]) -> Vec<usize> {
 }
 
 /// Returns the position of a name's head, and a second one if a dash is followed by a longer phrase. Grammar cannot tell which side names
-/// the product in "Acme - Step ladder" and "Hoodie - Navy blue".
+/// the product in "Acme - Step ladder" and "Hoodie - Deep ocean".
 pub(super) fn heads(language: Language, words: &[Word]) -> Vec<usize> {
     let follows_dash = |at: &usize| {
         let symbol = words[at - 1].symbol;
@@ -68,8 +69,17 @@ pub(super) fn heads(language: Language, words: &[Word]) -> Vec<usize> {
     let dash = (1..words.len()).find(follows_dash).unwrap_or(words.len());
     let before = possible_heads(language, &words[..dash]);
     let after = possible_heads(language, &words[dash..]);
-    let second = (after.len() > before.len()).then(|| dash + after[0]);
-    before.into_iter().take(1).chain(second).collect()
+    // Skipping `linen` would turn bed linen into a bed.
+    let is_noun =
+        |at: &usize| words[*at].text == "linen" || !language.is_modifier(&words[*at].text);
+    let first = before.iter().copied().find(is_noun);
+    let second = after.iter().map(|at| dash + at).find(is_noun);
+    let second = second.filter(|_| after.len() > before.len());
+    first
+        .or(before.first().copied())
+        .into_iter()
+        .chain(second)
+        .collect()
 }
 
 /// Returns the words between the spaces around the word `at`, such as both parts of `T-shirt`.

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use super::phrases::{between_spaces, is_stop_word, possible_heads};
 use super::words::{Gap, Script, Word, join};
 use super::{
-    Analyzer, DERIVED, Language, MIN_PART, ending, numbers, two_numbers, units, whole, whole_of,
-    written_stem,
+    Analyzer, DERIVED, Language, MIN_PART, numbers, two_numbers, units, wanted_endings, whole,
+    whole_of, written_stem,
 };
 
 /// Number of characters of a search text that are read.
@@ -40,8 +40,12 @@ pub(crate) struct Wanted {
     pub(crate) text: String,
     /// The word, or the pairs that a character forms with its neighbors. Not empty.
     pub(crate) exact: Vec<String>,
-    /// Stems, joined forms, units and other spellings.
+    /// Stems, units and other spellings.
     pub(crate) forms: Vec<String>,
+    /// The forms that join it with a neighbor.
+    pub(crate) joined: Vec<String>,
+    /// For a word such as `s24+`, the terms of `s24`. They count as little as a prefix.
+    pub(crate) without_suffix: Vec<String>,
     /// Synonyms, and the parts of a word like `iphone15pro` or `lederjacke`. A phrase matches if one term of each of its lists occurs.
     pub(crate) phrases: Vec<Vec<Vec<String>>>,
     /// For each way to read it as a compound, the terms of the first part and the text of the last.
@@ -87,6 +91,9 @@ impl Analyzer {
             for (typo, _) in corrected.iter().filter(|(_, word)| **word == wanted.text) {
                 wanted.exact.push(typo.clone());
                 wanted.forms.extend(with_derived(self.language.forms(typo)));
+            }
+            if !all[at].suffix.is_empty() {
+                wanted.require_suffix(all[at].suffix);
             }
             if words.iter().any(|(_, known)| known.exact == wanted.exact) {
                 continue;
@@ -234,6 +241,18 @@ fn selectivity(word: &Word) -> (bool, usize) {
 }
 
 impl Wanted {
+    /// Turns `s24` into `s24+`, which can also be written as `S24 Plus`.
+    fn require_suffix(&mut self, suffix: &str) {
+        for terms in [&mut self.exact, &mut self.forms, &mut self.joined] {
+            self.without_suffix.append(terms);
+        }
+        let written = [&self.text, suffix].concat();
+        let spelled_out = written.replace('+', "plus").replace('#', "sharp");
+        self.exact = vec![written.clone()];
+        self.forms = with_derived(vec![written, spelled_out]);
+        self.is_prefix = false;
+    }
+
     /// A character must occur with one of its neighbors. The other neighbor can belong to the next word.
     fn character(words: &[Word], at: usize) -> Self {
         let word = &words[at];
@@ -266,12 +285,12 @@ impl Wanted {
         let pairs = pairs_around(words, at).filter(|pair| pair[0].can_join(&pair[1]));
         let joined = pairs
             .map(join)
-            .chain(reversed_compounds(words, at, language));
-        let spellings = joined
-            .chain(word.transliterated.clone())
-            .chain([text.clone()]);
+            .chain(reversed_compounds(words, at, language))
+            .flat_map(|spelling| language.forms(&spelling));
+        let joined = with_derived(joined.collect());
+        let spellings = word.transliterated.iter().chain([text]);
         let mut forms: Vec<String> = spellings
-            .flat_map(|spelling| language.forms(&spelling))
+            .flat_map(|spelling| language.forms(spelling))
             .collect();
         let stem = written_stem(language, word);
         let own = language.forms(text).into_iter().chain(stem.clone());
@@ -316,13 +335,15 @@ impl Wanted {
             text: text.clone(),
             exact: vec![text.clone()],
             forms,
+            joined,
+            without_suffix: Vec::new(),
             phrases,
             compound_parts,
             has_synonyms: false,
             is_prefix: may_continue && !is_number,
             is_last,
             correctable: language.forms(text),
-            endings: endings.filter_map(|word| ending(&word)).collect(),
+            endings: endings.flat_map(|word| wanted_endings(&word)).collect(),
         }
     }
 }

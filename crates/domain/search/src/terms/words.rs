@@ -21,6 +21,8 @@ pub(super) struct Word {
     pub(super) script: Option<Script>,
     /// First character after the word that is neither a space nor a part of the next word, as in `24"` and `salt & pepper`.
     pub(super) symbol: Option<char>,
+    /// The signs that make it another name, as in `S24+`, `C++` and `C#`. Most words have none.
+    pub(super) suffix: &'static str,
     /// The word as people write it whose keyboard lacks its letters, such as `mueller` for `Müller`, if that differs from `text`.
     pub(super) transliterated: Option<String>,
     /// The word with its accents and capital letters, after [`add_written_words`].
@@ -155,6 +157,9 @@ fn split_folded(text: &str) -> Vec<Word> {
         let is_mark = gap == Gap::None && !c.is_ascii() && is_combining_mark(c);
         if !c.is_alphanumeric() && !is_mark {
             if let Some(word) = words.last_mut().filter(|_| !c.is_whitespace()) {
+                if gap == Gap::None && word.script.is_none() {
+                    word.suffix = suffix(&text[at..]);
+                }
                 let is_double = c == '\'' && word.symbol == Some(c);
                 word.symbol = is_double.then_some('"').or(word.symbol).or(Some(c));
             }
@@ -187,6 +192,7 @@ fn split_folded(text: &str) -> Vec<Word> {
                     gap,
                     script,
                     symbol: None,
+                    suffix: "",
                     transliterated: None,
                     written: None,
                     may_be_two: false,
@@ -197,6 +203,16 @@ fn split_folded(text: &str) -> Vec<Word> {
         }
     }
     numbers::merge(words)
+}
+
+/// Finds the [`Word::suffix`] in the text after a word. A single sign between two words only separates them, as in `salt+pepper`.
+fn suffix(rest: &str) -> &'static str {
+    let starts_word = |c: char| c.is_alphanumeric() && Script::of(c).is_none();
+    ["++++", "+++", "++", "+", "#"]
+        .into_iter()
+        .find(|suffix| rest.starts_with(suffix))
+        .filter(|suffix| suffix.len() > 1 || !rest[1..].starts_with(starts_word))
+        .unwrap_or_default()
 }
 
 /// Replaces a hiragana with its katakana, because many Japanese words are written in both.
@@ -241,6 +257,7 @@ fn plain_character(c: char) -> char {
         '’' | '‘' | 'ʼ' | '´' | '′' => '\'',
         '”' | '″' => '"',
         '×' => 'x',
+        '♯' => '#',
         // The Arabic decimal separator.
         '\u{66B}' => '.',
         // These signs would become letters of the word in front of them.

@@ -90,3 +90,28 @@ fn a_build_that_overflows_the_queue_ends_with_one_segment() {
         .unwrap();
     assert_eq!((writer.snapshot().variants(), &*note), (70, "built"));
 }
+
+#[test]
+fn a_stored_index_knows_the_products_of_a_renamed_category() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut writer = build(&Location::directory(directory.path()).unwrap(), "Kettle");
+    let mut sofa = product(2, "B", "Sofa", "");
+    sofa.categories = vec!["c7".to_owned()];
+    let rename = |writer: &mut Writer, path: &str| {
+        let paths = [("c7".to_owned(), path.to_owned())];
+        writer.set_category_paths(paths.into()).unwrap()
+    };
+    assert!(rename(&mut writer, "Home/Seating").is_empty());
+    writer.add(&sofa).unwrap();
+    writer.commit("").unwrap();
+    drop(writer);
+
+    let (mut writer, _) = open(directory.path()).unwrap().unwrap();
+    assert!(rename(&mut writer, "Home/Seating").is_empty());
+    assert_eq!(rename(&mut writer, "Home/Lounge"), [sofa.id].into());
+    writer.remove(sofa.id);
+    writer.add(&sofa).unwrap();
+    writer.commit("").unwrap();
+    assert!(rename(&mut writer, "Home/Lounge").is_empty());
+    assert_eq!(found(&writer.snapshot(), "lounge"), ["B"]);
+}

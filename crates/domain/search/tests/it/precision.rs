@@ -2,9 +2,9 @@
 
 use stanchion_search::{Analyzer, Attribute, Language, Product, Query, Snapshot, Sort};
 
-use crate::index::{all_items, draft, index_with, items, product, query, similar};
+use crate::index::{all_items, broad_query, draft, index_with, items, product, query, similar};
 
-/// Reads a line `name | categories | description | color`, of which only the name is required. The item is the name.
+/// Reads a line `name | categories | description | color | tags | product_category`. Only the name is required, and is the item.
 fn parse((id, line): (usize, &&str)) -> Product {
     let field = |at| line.split('|').nth(at).unwrap_or_default().trim();
     let mut new = product(id, &format!("P{id}"), field(0), field(2));
@@ -15,6 +15,14 @@ fn parse((id, line): (usize, &&str)) -> Product {
         value: field(3).to_owned(),
         is_text: true,
     }];
+    for (name, values) in [("tags", field(4)), ("product_category", field(5))] {
+        new.attributes
+            .extend(values.split_terminator(',').map(|value| Attribute {
+                name: name.to_owned(),
+                value: value.to_owned(),
+                is_text: true,
+            }));
+    }
     new
 }
 
@@ -513,4 +521,179 @@ fn a_word_in_a_description_does_not_hide_the_names_that_it_starts() {
         &["Belt | | In black", "Guitar | | Black, made to be heard"],
     );
     assert_eq!(search(&index, "black be"), ["Belt", "Guitar"]);
+}
+
+/// Like [`search`], in alphabetical order.
+fn sorted(index: &Snapshot, text: &str) -> Vec<String> {
+    let mut lines = search(index, text);
+    lines.sort();
+    lines
+}
+
+#[test]
+fn a_marketing_tag_does_not_give_a_product_its_type() {
+    let index = shop(
+        "en",
+        &[
+            "Ribcage Jean - Washed Black | Bottoms",
+            "Slim Jeans in Navy | Bottoms | Soft cotton | | vegan",
+            "The Boyfriend | Jeans | | | jeans",
+            "Cotton Top | Tops | | pink | jeans and a nice top,vegan",
+            "Cami | Tops | Wear it with jeans | black | black jeans",
+            "Jeans Belt | Belts | | | jeans",
+        ],
+    );
+    let jeans = [
+        "Ribcage Jean - Washed Black",
+        "Slim Jeans in Navy",
+        "The Boyfriend",
+    ];
+    for text in ["jeans", "jean"] {
+        assert_eq!(sorted(&index, text), jeans, "{text}");
+        assert_eq!(index.search(&query(text)).unwrap().similar.len(), 3);
+    }
+    for text in ["black jeans", "jeans black"] {
+        assert_eq!(search(&index, text), [jeans[0]], "{text}");
+    }
+    for text in ["vegan jeans", "cotton jeans"] {
+        assert_eq!(search(&index, text), [jeans[1]], "{text}");
+    }
+    for text in ["pink jeans", "jeans pink"] {
+        assert_eq!(sorted(&index, text), [&["-pink"][..], &jeans].concat());
+        assert_eq!(
+            similar(&index.search(&query(text)).unwrap())[0],
+            "Cotton Top"
+        );
+    }
+    assert_eq!(search(&index, "vegan").len(), 2);
+    assert_eq!(search(&index, "jeans and a nice top"), ["Cotton Top"]);
+    assert_eq!(index.search(&broad_query("jeans")).unwrap().total, 6);
+}
+
+#[test]
+fn a_type_is_recognized_before_colors_and_sizes() {
+    let index = shop(
+        "en",
+        &[
+            "Luna Dress Black | Women",
+            "Mia Dress Dark Green | Women",
+            "Skirt | Women | | red | brunch dress,dressy",
+            "Daily Moisturizer SPF 30 50ml | Skin",
+            "Night Moisturizer 1.7 fl oz | Skin",
+            "Lip Balm | Skin | | | moisturizer",
+            "Oslo Table Oak | Dining",
+            "Pine Table: 180 cm | Garden",
+            "Bar Chair | Dining | | | | Furniture/Chairs/Table & Bar Stools",
+        ],
+    );
+    for (text, other) in [
+        ("dresses", "Skirt"),
+        ("red dress", "Skirt"),
+        ("moisturizer", "Lip Balm"),
+        ("table", "Bar Chair"),
+    ] {
+        let results = index.search(&query(text)).unwrap();
+        assert_eq!(results.total, 2, "{text}");
+        assert_eq!(similar(&results), [other], "{text}");
+    }
+    assert_eq!(search(&index, "stools"), ["Bar Chair"]);
+}
+
+#[test]
+fn a_property_at_the_end_of_a_few_names_keeps_its_tags() {
+    let lines = [
+        &[
+            "Protein Bar Vegan",
+            "Shirt Linen",
+            "Tee - Washed Black",
+            "Boot Waterproof",
+        ]
+        .repeat(3)[..],
+        &["Bag | | | | vegan,linen,black"],
+        &["Coat | | | | waterproof"; 31],
+    ];
+    let index = shop("en", &lines.concat());
+    for (text, total) in [("vegan", 4), ("linen", 4), ("black", 4), ("waterproof", 34)] {
+        assert_eq!(search(&index, text).len(), total, "{text}");
+    }
+    let lines = [&["Slim Jean | Jeans"; 3][..], &["Top | | | | jeans"; 31]];
+    assert_eq!(search(&shop("en", &lines.concat()), "jeans").len(), 3);
+}
+
+#[test]
+fn tags_still_find_a_type_that_no_name_has() {
+    let lines = [
+        &["Oxford Shirt", "Body Wash", "Midi Dress"].repeat(5)[..],
+        &[
+            "Tee | | | | t-shirts",
+            "Cleanser | | | | face wash",
+            "Derby | Shoes | | | dress",
+        ],
+    ];
+    let index = shop("en", &lines.concat());
+    assert_eq!(search(&index, "t-shirt"), ["Tee"]);
+    assert_eq!(search(&index, "face wash"), ["Cleanser"]);
+    assert_eq!(search(&index, "dress shoes"), ["Derby"]);
+}
+
+#[test]
+fn neither_a_draft_nor_a_later_product_hides_matches_in_tags() {
+    let lines = ["Slim Jeans", "Top | | | | jeans", "Wide Leg Jeans"];
+    let [slim, top, wide] = [0, 1, 2].map(|id| parse((id, &lines[id])));
+    let before = index_with(Analyzer::default(), &[slim, top, draft(wide)]);
+    let mut paged = Query {
+        limit: 1,
+        ..query("jeans")
+    };
+    paged.after = before.search(&paged).unwrap().next;
+    assert_eq!(
+        all_items(&shop("en", &lines), paged),
+        ["Wide Leg Jeans", "Top"]
+    );
+}
+
+#[test]
+fn a_sign_at_the_end_of_a_word_names_another_product() {
+    let index = shop(
+        "en",
+        &[
+            "Galaxy S24",
+            "Galaxy S24+",
+            "Case for S24 Plus",
+            "Cover | | | S24+",
+            "Galaxy S23",
+            "Learning C in a week",
+            "Learning C++17",
+            "Learning C#",
+            "Lotion SPF 50",
+            "Lotion SPF50+",
+            "Spray SPF 50+",
+            "Salt and pepper",
+            "Hydrate+ serum",
+        ],
+    );
+    for (text, expected) in [
+        ("s24+", &["Galaxy S24+", "Case for S24 Plus", "Cover"][..]),
+        ("galaxy s24+", &["Galaxy S24+"]),
+        ("galaxy s24 plus", &["Galaxy S24+"]),
+        ("galaxy s24", &["Galaxy S24", "Galaxy S24+"]),
+        ("s23+", &["Galaxy S23"]),
+        ("c++", &["Learning C++17"]),
+        ("learning c#", &["Learning C#"]),
+        ("C♯", &["Learning C#"]),
+        (
+            "c",
+            &["Learning C in a week", "Learning C#", "Learning C++17"],
+        ),
+        ("spf 50+", &["Spray SPF 50+", "Lotion SPF50+"]),
+        ("spf50+", &["Lotion SPF50+", "Spray SPF 50+"]),
+        ("salt+pepper", &["Salt and pepper"]),
+        ("hydarte", &["Hydrate+ serum", "+hydrate"]),
+    ] {
+        assert_eq!(search(&index, text), expected, "{text}");
+    }
+    assert_eq!(
+        similar(&index.search(&query("s24+")).unwrap()),
+        ["Galaxy S24"]
+    );
 }

@@ -56,6 +56,29 @@ fn type_searches(source: Source) -> String {
     std::fs::read_to_string(directory.join("products/types.txt")).unwrap()
 }
 
+/// Tags every tenth product with a type that it merely goes with, as real shops do.
+fn add_marketing_tags(products: &mut [Product], searches: &str) {
+    let types = searches.lines().filter_map(|line| line.split('\t').next());
+    let tags = types.flat_map(|text| {
+        [
+            ("tags", text.to_owned()),
+            ("tags", format!("weekend {text}")),
+            ("tags", format!("{text} and a nice gift")),
+            (
+                "product_category",
+                format!("Home/{text} & Gift Accessories"),
+            ),
+        ]
+    });
+    for (product, (name, value)) in products.iter_mut().step_by(10).zip(tags.cycle()) {
+        product.attributes.push(Attribute {
+            name: name.to_owned(),
+            value,
+            is_text: true,
+        });
+    }
+}
+
 /// Sorting by price shows every wrong hit that relevance would hide. The index does not get the attribute `style`.
 #[test]
 fn the_cheapest_hits_are_of_the_right_type() {
@@ -75,10 +98,12 @@ fn the_cheapest_hits_are_of_the_right_type() {
                 is_text: true,
             }));
     }
+    let searches = type_searches(source);
+    add_marketing_tags(&mut products, &searches);
     let index = index_with(Analyzer::default(), &products);
     let mut right = 0;
     let mut all = 0;
-    for search in type_searches(source).lines() {
+    for search in searches.lines() {
         let (text, style) = search.split_once('\t').unwrap();
         let cheapest = Query {
             sort: Sort::Price,
