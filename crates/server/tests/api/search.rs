@@ -11,6 +11,7 @@ on_both_databases! {
     a_page_has_products_facets_and_corrections
     only_editors_find_disabled_variants_and_only_if_they_ask
     items_follow_changes_of_variants_stock_and_categories
+    a_category_is_found_by_its_present_name_and_those_of_its_ancestors
     prices_have_the_currency_of_the_shop_and_nothing_private
     only_a_back_office_counts_matches_in_descriptions
     attribute_filters_and_facets_ignore_case
@@ -278,6 +279,28 @@ async fn attribute_filters_and_facets_ignore_case(world: World) {
         values[1],
         json!({"value": "XL", "selected": true, "count": 1})
     );
+}
+
+async fn a_category_is_found_by_its_present_name_and_those_of_its_ancestors(world: World) {
+    let shop = Shop::fill(world).await;
+    shop.change(Method::PUT, "/v1/categories/c7", json!({"name": "Outlet"}))
+        .await;
+    for (key, edit, old, new) in [
+        (
+            "Men%2FTops",
+            json!({"name": "Knitwear"}),
+            "tops",
+            "knitwear",
+        ),
+        ("Men", json!({"name": "Gents"}), "men", "gents"),
+        ("Men%2FTops", json!({"parent": "c7"}), "gents", "outlet"),
+    ] {
+        assert_eq!(shop.search(&format!("q={old}")).await["total"], 2, "{old}");
+        shop.change(Method::PATCH, &format!("/v1/categories/{key}"), edit)
+            .await;
+        assert_eq!(shop.search(&format!("q={new}")).await["total"], 2, "{new}");
+        assert_eq!(shop.search(&format!("q={old}")).await["total"], 0, "{old}");
+    }
 }
 
 async fn prices_have_the_currency_of_the_shop_and_nothing_private(world: World) {

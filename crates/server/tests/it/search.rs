@@ -97,6 +97,28 @@ async fn an_index_is_reused_after_a_kill_and_built_again_if_it_cannot_be_trusted
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stored_index_learns_of_a_category_that_was_renamed_while_its_server_was_down() {
+    let directory = TempDir::new().expect("a directory");
+    let path = directory.path();
+    let other = Server::with_key(serve(path).env("STANCHION_SEARCH__ENABLED", "false")).await;
+    other
+        .put("/v1/categories/c7", json!({"name": "Seating"}))
+        .await;
+    let mut sofa = product("SOFA");
+    sofa["categories"] = json!(["c7"]);
+    other.post("/v1/products", sofa).await;
+    start(serve(path), ("seating", 1), Some("missing"))
+        .await
+        .stop()
+        .await;
+    other
+        .put("/v1/categories/c7", json!({"name": "Lounge"}))
+        .await;
+    start(serve(path), ("lounge", 1), None).await.stop().await;
+    start(serve(path), ("seating", 0), None).await.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_server_without_a_usable_directory_keeps_its_index_in_memory() {
     let directory = TempDir::new().expect("a directory");
     let path = directory.path();

@@ -57,6 +57,21 @@ impl Categories {
         std::iter::successors(parent(&category), parent).take(MAX_CATEGORY_DEPTH)
     }
 
+    /// Returns the names from the top level down to each category, such as `Men/Tops`, by its key.
+    pub(super) fn paths(&self) -> BTreeMap<String, String> {
+        let mut paths = BTreeMap::new();
+        for (key, (category, _)) in &self.by_key {
+            let mut names = vec![category.name.as_str()];
+            names.extend(
+                self.ancestors(category)
+                    .map(|ancestor| ancestor.name.as_str()),
+            );
+            names.reverse();
+            paths.insert(key.clone(), names.join("/"));
+        }
+        paths
+    }
+
     pub(super) fn parents(&self) -> BTreeMap<String, String> {
         let all = self.by_key.values();
         all.filter_map(|(category, _)| Some((category.key.clone(), category.parent.clone()?)))

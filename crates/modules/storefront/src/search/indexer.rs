@@ -132,6 +132,8 @@ struct Indexer<'a> {
     /// Position in the feed at which the index was opened or built.
     start: ClientPosition,
     categories: Arc<Categories>,
+    /// Products of renamed or moved categories. They stay here until their new state is committed, so that an error loses none.
+    outdated: BTreeSet<Uuid>,
     currency: String,
     bundles: Bundles,
     is_damaged: Arc<AtomicBool>,
@@ -171,6 +173,7 @@ impl<'a> Indexer<'a> {
         });
         let (writer, position, unreadable) = usable.ok_or(Failure::Outdated("missing"))?;
         let mut indexer = Self::new(search, writer, position.clone());
+        indexer.load_categories().await?;
         // They are either reported again, or were repaired by hand while this server was not running.
         if !unreadable.is_empty() {
             indexer.replace(&unreadable).await?;
@@ -190,6 +193,7 @@ impl<'a> Indexer<'a> {
         let analyzer = search.analyzer.clone();
         let writer = blocking(move || Writer::create(&location, analyzer)).await?;
         let mut indexer = Self::new(search, writer, position.clone());
+        indexer.load_categories().await?;
         let mut after = None;
         let mut built = 0;
         loop {
@@ -230,6 +234,7 @@ impl<'a> Indexer<'a> {
             writer,
             start,
             categories: Arc::default(),
+            outdated: BTreeSet::new(),
             currency: String::new(),
             bundles: Bundles::default(),
             is_damaged: Arc::default(),
@@ -282,11 +287,11 @@ impl<'a> Indexer<'a> {
                 _ => {}
             }
         }
-        let ids: Vec<_> = ids.into_iter().collect();
-        self.replace(&ids).await?;
         if has_categories {
             self.load_categories().await?;
         }
+        let ids: Vec<_> = ids.union(&self.outdated).copied().collect();
+        self.replace(&ids).await?;
         if has_popularity {
             self.load_popularity().await?;
         }
@@ -296,6 +301,7 @@ impl<'a> Indexer<'a> {
         self.set_availability(levels).await?;
         if !ids.is_empty() || self.now() > self.saved_at + SAVE_INTERVAL {
             self.commit(&page.position).await?;
+            self.outdated.clear();
         }
         Ok(())
     }
@@ -339,7 +345,6 @@ impl<'a> Indexer<'a> {
         if let Some(currency) = self.search.shop.catalog().currency().await? {
             self.currency = currency;
         }
-        self.load_categories().await?;
         self.load_popularity().await?;
         self.load_synonyms().await?;
         let stock = self.search.shop.stock().backend();
@@ -355,10 +360,16 @@ impl<'a> Indexer<'a> {
         }
     }
 
+    /// Loads the categories. This must precede the products, which are indexed with their names.
     async fn load_categories(&mut self) -> Result<(), Failure> {
         let categories = Categories::read(self.search.shop.catalog()).await?;
         let parents = categories.parents();
         self.write(|writer| writer.set_parents(parents)).await?;
+        let paths = categories.paths();
+        let outdated = self
+            .write(|writer| writer.set_category_paths(paths))
+            .await?;
+        self.outdated.extend(outdated);
         self.categories = Arc::new(categories);
         Ok(())
     }
