@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 
-use crate::model::{Facet, FacetValue, FilterValue, MAX_FACET_VALUES, MAX_FACETS, Query};
+use crate::model::{
+    Facet, FacetValue, FilterValue, MAX_FACET_VALUES, MAX_FACETS, NumberRange, Query,
+};
+use crate::rules::parse_number;
 use crate::schema::fold_value;
 use crate::searcher::{Filter, Selection};
 use crate::snapshot::{Docs, Snapshot};
@@ -67,7 +70,12 @@ pub(crate) fn facets(
             Some(docs) => count(index, &docs).remove(&*attribute),
             None => counts.remove(&*attribute),
         };
-        facets.push(facet(query, selection, name, &values.unwrap_or_default()));
+        let mut values = values.unwrap_or_default();
+        if name == CATEGORY {
+            // The count of a category with a rule would lack the products that the rule adds.
+            values.retain(|key, _| !index.rules.contains_key(*key));
+        }
+        facets.push(facet(index, query, selection, name, &values));
     }
     facets
 }
@@ -92,9 +100,7 @@ fn names<'a>(query: &'a Query, counts: &Counts<'a>, total: usize) -> Vec<&'a str
                 .collect();
             common.sort_unstable();
             let common = common.into_iter().take(COMMON.1).map(|(.., name)| name);
-            added = common
-                .chain(query.attributes.keys().map(String::as_str))
-                .collect();
+            added = common.chain(query.filtered_attributes()).collect();
         }
         for name in added {
             if !names
@@ -110,6 +116,7 @@ fn names<'a>(query: &'a Query, counts: &Counts<'a>, total: usize) -> Vec<&'a str
 }
 
 fn facet(
+    index: &Snapshot,
     query: &Query,
     selection: &Selection,
     name: &str,
@@ -124,6 +131,7 @@ fn facet(
         CATEGORY => query
             .categories
             .iter()
+            .filter(|category| !index.rules.contains_key(*category))
             .filter(|category| {
                 !selection
                     .unmatched
@@ -167,7 +175,20 @@ fn facet(
             _ => in_natural_order(values.collect()),
         },
         is_truncated: counts.len() > MAX_FACET_VALUES,
+        range: match name {
+            CATEGORY => None,
+            _ => number_range(counts),
+        },
     }
+}
+
+/// Returns the lowest and highest number, if most of the values are numbers.
+fn number_range(counts: &HashMap<&str, Tally<'_>>) -> Option<NumberRange> {
+    let numbers: Vec<f64> = counts.keys().copied().filter_map(parse_number).collect();
+    (2 * numbers.len() > counts.len()).then(|| NumberRange {
+        min: numbers.iter().copied().fold(f64::MAX, f64::min),
+        max: numbers.iter().copied().fold(f64::MIN, f64::max),
+    })
 }
 
 /// Sorts the values if most of them are sizes or numbers. The others, such as `One size`, follow in their present order.

@@ -5,6 +5,7 @@ mod facets;
 mod matching;
 mod model;
 mod postings;
+mod rules;
 mod schema;
 mod searcher;
 mod snapshot;
@@ -14,8 +15,9 @@ mod writer;
 pub use directory::Location;
 pub use model::{
     Attribute, Cursor, Facet, FacetValue, Featured, FilterValue, Hit, MAX_FACET_VALUES, MAX_FACETS,
-    MAX_FILTERS, PriceRange, Product, Query, Results, SearchError, Sort, Variant,
+    MAX_FILTERS, NumberRange, PriceRange, Product, Query, Results, SearchError, Sort, Variant,
 };
+pub use rules::{Condition, Rule};
 pub use snapshot::Snapshot;
 pub use terms::{Analyzer, Language, Synonyms};
 pub use writer::Writer;

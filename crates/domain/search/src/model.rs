@@ -7,6 +7,8 @@ use foldhash::HashMap;
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
 
+use crate::rules::Rule;
+
 /// Largest number of attributes that a query filters by.
 pub const MAX_FILTERS: usize = 8;
 /// Largest number of facets of a query.
@@ -52,6 +54,8 @@ pub struct Variant {
     pub attributes: Vec<Attribute>,
     /// Price in minor units.
     pub price: i64,
+    /// Whether a sale is in effect.
+    pub is_on_sale: bool,
     /// Status, which [`Query::statuses`] selects.
     pub status: String,
     /// Whether its availability is always [`u8::MAX`], whatever is set for its SKU.
@@ -107,8 +111,11 @@ pub struct Query {
     pub skus: BTreeSet<String>,
     /// Accepted slugs; empty for all.
     pub slugs: BTreeSet<String>,
-    /// Accepted categories, including their descendants; empty for all.
+    /// Accepted categories, including their descendants; empty for all. Each adds the matches of its own rule, but not of theirs.
     pub categories: BTreeSet<String>,
+    /// Whether `categories` accepts only their assigned products.
+    #[serde(skip)]
+    pub ignores_category_rules: bool,
     /// Accepted values of up to [`MAX_FILTERS`] attributes. The case of names and values is ignored.
     pub attributes: BTreeMap<String, BTreeSet<String>>,
     /// Lowest price, inclusive.
@@ -119,6 +126,15 @@ pub struct Query {
     pub in_stock: Option<bool>,
     /// Required value of [`Product::has_image`].
     pub has_image: Option<bool>,
+    /// Required value of [`Variant::is_on_sale`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub on_sale: Option<bool>,
+    /// The range in which each of these attributes must have a number. They count toward [`MAX_FILTERS`].
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub ranges: BTreeMap<String, NumberRange>,
+    /// A further filter, which no facet ignores.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rule: Option<Rule>,
     /// Order of the hits.
     pub sort: Sort,
     /// The products that [`Sort::Featured`] puts first.
@@ -156,7 +172,17 @@ impl Featured {
 }
 
 impl Query {
+    /// Iterates over the names of the attributes that it filters by. A name can occur several times.
+    pub(crate) fn filtered_attributes(&self) -> impl Iterator<Item = &str> {
+        self.attributes
+            .keys()
+            .chain(self.ranges.keys())
+            .map(String::as_str)
+    }
+
     /// Hashes everything that selects and orders the hits. A [`Cursor`] is valid only for a query with the same hash.
+    ///
+    /// A new field must be left out unless it is set, so that cursors stay valid during an upgrade.
     pub fn fingerprint(&self) -> [u8; 16] {
         let mut fingerprint = [0; 16];
         let hash = blake3::hash(&serde_json::to_vec(self).unwrap_or_default());
@@ -232,7 +258,7 @@ pub(crate) struct Key<Name> {
 }
 
 /// A page of a search.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Results {
     /// Hits in order.
     pub hits: Vec<Hit>,
@@ -258,7 +284,7 @@ pub struct Results {
 }
 
 /// One of the values that a filter accepts, spelled as in the [`Query`].
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub enum FilterValue {
     /// One of [`Query::skus`].
     Sku(String),
@@ -268,6 +294,8 @@ pub enum FilterValue {
     Category(String),
     /// A name in [`Query::attributes`], and one of its values.
     Attribute(String, String),
+    /// Any number in an attribute of [`Query::ranges`].
+    AnyNumber(String),
 }
 
 /// A product with its best matching variant.
@@ -308,8 +336,45 @@ impl PriceRange {
     }
 }
 
+/// A range of an attribute's numbers, including both ends.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+pub struct NumberRange {
+    /// Lowest number.
+    pub min: f64,
+    /// Highest number.
+    pub max: f64,
+}
+
+impl NumberRange {
+    /// The range of all numbers.
+    pub const ALL: Self = Self {
+        min: f64::MIN,
+        max: f64::MAX,
+    };
+
+    /// Creates a range without an upper end.
+    pub fn at_least(min: f64) -> Self {
+        Self { min, ..Self::ALL }
+    }
+
+    /// Creates a range without a lower end.
+    pub fn at_most(max: f64) -> Self {
+        Self { max, ..Self::ALL }
+    }
+
+    /// Keeps only the numbers that are also in `other`.
+    pub fn narrow(&mut self, other: Self) {
+        self.min = self.min.max(other.min);
+        self.max = self.max.min(other.max);
+    }
+
+    pub(crate) fn contains(self, number: f64) -> bool {
+        (self.min..=self.max).contains(&number)
+    }
+}
+
 /// An attribute's values among the matches. The filter on this attribute is ignored, so that a shopper can select more values.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Facet {
     /// Name of the attribute, or `category`.
     pub name: String,
@@ -317,6 +382,8 @@ pub struct Facet {
     pub values: Vec<FacetValue>,
     /// Whether there are more than [`MAX_FACET_VALUES`] values.
     pub is_truncated: bool,
+    /// Range of its numbers, including those that were cut off; `None` unless most of its values are numbers.
+    pub range: Option<NumberRange>,
 }
 
 /// A value of a facet.

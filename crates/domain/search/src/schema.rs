@@ -101,6 +101,8 @@ pub(crate) enum Tag {
     Status = b's' as isize,
     /// `true` or `false`.
     HasImage = b'p' as isize,
+    /// `true` or `false`.
+    OnSale = b'o' as isize,
     /// The words of the name.
     Name = b'n' as isize,
     /// The words of the SKU or of the barcode.
@@ -252,6 +254,10 @@ fn variant_texts(analyzer: &Analyzer, variant: &Variant) -> Texts {
     let mut texts = vec![
         (fields.tags, Tag::Sku.text(&variant.sku)),
         (fields.tags, Tag::Status.text(&variant.status)),
+        (
+            fields.tags,
+            Tag::OnSale.text(&variant.is_on_sale.to_string()),
+        ),
         (
             fields.description,
             analyzer.body_terms(&variant.description),

@@ -7,10 +7,11 @@ use stanchion_kernel::Uuid;
 use crate::facets::facets;
 use crate::matching::Matches;
 use crate::model::{
-    Cursor, FilterValue, Hit, Key, MAX_FACETS, MAX_FILTERS, PriceRange, Query, Results,
-    SearchError, Sort,
+    Cursor, FilterValue, Hit, Key, MAX_FACETS, MAX_FILTERS, NumberRange, PriceRange, Query,
+    Results, SearchError, Sort,
 };
-use crate::schema::{ALWAYS_AVAILABLE, FIELDS, Tag, fold_value};
+use crate::rules::{Condition, join_ranges};
+use crate::schema::{ALWAYS_AVAILABLE, fold_value};
 use crate::snapshot::{Doc, Docs, Snapshot};
 
 /// Number of candidates beyond the page from which the worse ones are discarded.
@@ -137,18 +138,33 @@ impl Snapshot {
             let slugs = query.slugs.iter().cloned().map(FilterValue::Slug);
             unfiltered.intersect_with(&self.with_any_value(slugs, visible, &mut unmatched)?);
         }
-        if let Some(has_image) = query.has_image {
-            let term = Tag::HasImage.text(&has_image.to_string());
-            unfiltered.intersect_with(&self.with_any(FIELDS.tags, &[term])?);
+        let conditions = [
+            query.has_image.map(Condition::HasImage),
+            query.on_sale.map(Condition::OnSale),
+            query.in_stock.map(Condition::InStock),
+        ];
+        for condition in conditions.iter().flatten() {
+            unfiltered = self.meeting(condition, &unfiltered)?;
         }
-        if let Some(in_stock) = query.in_stock {
-            unfiltered = self.filter(&unfiltered, |doc| (self.availability(doc) > 0) == in_stock);
+        if let Some(rule) = &query.rule {
+            unfiltered = self.meeting_rule(rule, unfiltered)?;
+            unmatched.extend(self.unmatched_in(rule, visible)?);
         }
         let mut filters = Vec::new();
         if !query.categories.is_empty() {
-            let categories = query.categories.iter().cloned().map(FilterValue::Category);
-            let docs = self.with_any_value(categories, visible, &mut unmatched)?;
+            let docs = self.in_any_category(query, visible, &mut unmatched)?;
             filters.push((Filter::Attribute(String::new()), docs));
+        }
+        for (name, range) in join_ranges(&query.ranges) {
+            let docs = self.in_range(&name, range, &unfiltered);
+            if docs.is_clear() && self.in_range(&name, NumberRange::ALL, visible).is_clear() {
+                let spellings = query
+                    .ranges
+                    .iter()
+                    .filter(|(sent, _)| fold_value(sent) == name);
+                unmatched.extend(spellings.map(|(sent, _)| FilterValue::AnyNumber(sent.clone())));
+            }
+            filters.push((Filter::Attribute(name), docs));
         }
         let mut attributes = BTreeMap::<String, Vec<FilterValue>>::new();
         for (name, values) in &query.attributes {
@@ -181,6 +197,28 @@ impl Snapshot {
         })
     }
 
+    /// Finds the documents in one of the query's categories. One with a rule is never unmatched, and its rule's values stay private.
+    fn in_any_category(
+        &self,
+        query: &Query,
+        visible: &Docs,
+        unmatched: &mut BTreeSet<FilterValue>,
+    ) -> Result<Docs, SearchError> {
+        let mut docs = self.none();
+        for key in &query.categories {
+            let assigned = self.in_category(key)?;
+            if !query.ignores_category_rules
+                && let Some(added) = self.added_by_rule(key)?
+            {
+                docs.union_with(&added);
+            } else if assigned.is_disjoint(visible) {
+                unmatched.insert(FilterValue::Category(key.clone()));
+            }
+            docs.union_with(&assigned);
+        }
+        Ok(docs)
+    }
+
     /// Finds the documents with one of the values. Adds the values that no visible document has to `unmatched`.
     fn with_any_value(
         &self,
@@ -188,16 +226,10 @@ impl Snapshot {
         visible: &Docs,
         unmatched: &mut BTreeSet<FilterValue>,
     ) -> Result<Docs, SearchError> {
-        let tagged = |term| self.with_any(FIELDS.tags, &[term]);
         let mut all: Option<Docs> = None;
         for value in values {
-            let docs = match &value {
-                FilterValue::Sku(sku) => tagged(Tag::Sku.text(sku)),
-                FilterValue::Slug(slug) => tagged(Tag::Slug.text(slug)),
-                FilterValue::Category(name) => self.in_category(name),
-                FilterValue::Attribute(name, value) => tagged(Tag::value(name, value)),
-            }?;
-            if docs.is_disjoint(visible) {
+            let docs = self.having(&value, visible)?;
+            if docs.is_clear() {
                 unmatched.insert(value);
             } else if let Some(all) = &mut all {
                 all.union_with(&docs);
@@ -208,7 +240,7 @@ impl Snapshot {
         Ok(all.unwrap_or_else(|| self.none()))
     }
 
-    fn filter(&self, docs: &Docs, accepts: impl Fn(Doc<'_>) -> bool) -> Docs {
+    pub(crate) fn filter(&self, docs: &Docs, accepts: impl Fn(Doc<'_>) -> bool) -> Docs {
         let mut accepted = self.none();
         accepted.extend(
             self.docs(docs)
@@ -326,7 +358,7 @@ impl Snapshot {
         })
     }
 
-    fn availability(&self, doc: Doc<'_>) -> u8 {
+    pub(crate) fn availability(&self, doc: Doc<'_>) -> u8 {
         match doc.row.sku {
             ALWAYS_AVAILABLE => u8::MAX,
             sku => self.availability.get(&sku).copied().unwrap_or(0),
@@ -335,7 +367,7 @@ impl Snapshot {
 }
 
 fn check(query: &Query) -> Result<(), SearchError> {
-    let names = query.attributes.keys().map(|name| fold_value(name));
+    let names = query.filtered_attributes().map(fold_value);
     let reason = if names.collect::<BTreeSet<_>>().len() > MAX_FILTERS {
         format!("at most {MAX_FILTERS} attribute filters are allowed")
     } else if query.facets.len() > MAX_FACETS {

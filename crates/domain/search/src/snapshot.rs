@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use fixedbitset::{Block, FixedBitSet};
 use foldhash::HashMap;
+use quick_cache::sync::Cache;
 use tantivy::columnar::StrColumn;
 use tantivy::query::FuzzyTermQuery;
 use tantivy::schema::{Field, Value as _};
@@ -14,6 +15,7 @@ use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
 use crate::model::{PriceRange, SearchError};
 use crate::postings::{BITS, Postings};
+use crate::rules::Rule;
 use crate::schema::{
     CategoryPaths, FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, category_hash, value_key,
 };
@@ -21,6 +23,8 @@ use crate::terms::Analyzer;
 
 /// Largest number of ancestors of a category. It ends the walk through a damaged tree.
 const MAX_DEPTH: usize = 64;
+/// Number of categories whose rule's result a snapshot keeps. Each needs one bit for each variant.
+const CACHED_RULES: usize = 256;
 
 /// A set of documents of a snapshot.
 pub(crate) type Docs = FixedBitSet;
@@ -33,6 +37,9 @@ pub struct Snapshot {
     pub(crate) availability: Arc<HashMap<u64, u8>>,
     pub(crate) popularity: Arc<HashMap<u128, i64>>,
     pub(crate) segments: Arc<[Segment]>,
+    /// Rules by the key of their category, and the documents that meet them in this state.
+    pub(crate) rules: Arc<BTreeMap<String, Rule>>,
+    pub(crate) rule_results: Arc<Cache<String, Arc<Docs>>>,
     parents: Arc<BTreeMap<String, String>>,
     /// Documents that are not deleted, by their status.
     statuses: Arc<BTreeMap<String, Docs>>,
@@ -146,9 +153,19 @@ impl Snapshot {
             availability: Arc::default(),
             popularity: Arc::default(),
             segments: Arc::default(),
+            rules: Arc::default(),
+            rule_results: Arc::new(Cache::new(CACHED_RULES)),
             parents: Arc::default(),
             statuses: Arc::default(),
             searcher: None,
+        }
+    }
+
+    /// Copies the writer's state for searches. The copy has its own results of rules, because the next change can outdate them.
+    pub(crate) fn freeze(&self) -> Self {
+        Self {
+            rule_results: Arc::new(Cache::new(CACHED_RULES)),
+            ..self.clone()
         }
     }
 

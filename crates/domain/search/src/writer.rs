@@ -14,6 +14,7 @@ use tantivy::{
 
 use crate::directory::Location;
 use crate::model::{Product, SearchError};
+use crate::rules::Rule;
 use crate::schema::{CategoryPaths, FIELDS, FORMAT, Tag, documents, hash, id_text};
 use crate::snapshot::Snapshot;
 use crate::terms::{Analyzer, Synonyms};
@@ -192,6 +193,11 @@ impl Writer {
         Ok(docs.map(|doc| Uuid::from_u128(doc.row.id)).collect())
     }
 
+    /// Replaces the rules of all categories, by key. There are none after the index is opened, and they need no commit.
+    pub fn set_rules(&mut self, rules: BTreeMap<String, Rule>) {
+        self.snapshot.rules = Arc::new(rules);
+    }
+
     /// Replaces the synonyms. There are none after the index is opened, and they need no commit.
     pub fn set_synonyms(&mut self, synonyms: Synonyms) {
         self.snapshot.analyzer.synonyms = synonyms;
@@ -199,7 +205,7 @@ impl Writer {
 
     /// Returns the state of the last commit, with the present availability, popularity, categories and synonyms.
     pub fn snapshot(&self) -> Snapshot {
-        self.snapshot.clone()
+        self.snapshot.freeze()
     }
 
     fn reload(&mut self) -> Result<(), SearchError> {

@@ -6,8 +6,8 @@ use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 use stanchion_kernel::Uuid;
 use stanchion_search::{
-    Analyzer, Attribute, Featured, FilterValue, Location, MAX_FACET_VALUES, MAX_FILTERS, Product,
-    Query, Snapshot, Sort, Variant, Writer,
+    Analyzer, Attribute, Condition, Featured, FilterValue, Location, MAX_FACET_VALUES, MAX_FILTERS,
+    NumberRange, Product, Query, Rule, Snapshot, Sort, Variant, Writer,
 };
 
 use crate::index::{all_items, broad_query, draft, index_with, items, product, query, variant};
@@ -15,11 +15,23 @@ use crate::index::{all_items, broad_query, draft, index_with, items, product, qu
 const COLORS: &[&str] = &["red", "blue", "green"];
 const SIZES: &[&str] = &["s", "m"];
 const CATEGORIES: &[&str] = &["men", "men/tops", "men/tops/tees", "sale"];
+/// Values of the attribute `width`, each with the number that it stands for.
+const WIDTHS: &[(&str, Option<f64>)] = &[
+    ("-1", Some(-1.0)),
+    ("2", Some(2.0)),
+    ("2.5", Some(2.5)),
+    ("10", Some(10.0)),
+    ("3 m", None),
+];
+/// The categories with a rule. One has a parent and a child.
+const RULED: [&str; 2] = ["men/tops", "sale"];
 /// A price from which variants are sold out.
 const SOLD_OUT: i64 = 7;
 
 /// Products by their number.
 type Catalog = BTreeMap<usize, Product>;
+/// Rules by the key of their category.
+type Rules = BTreeMap<String, Rule>;
 
 fn attribute(name: &str, value: &str) -> Attribute {
     Attribute {
@@ -31,27 +43,38 @@ fn attribute(name: &str, value: &str) -> Attribute {
 
 fn any_variant() -> impl Strategy<Value = Variant> {
     let status = select(&["active", "active", "active", "draft"][..]);
-    let values = (subsequence(COLORS, 0..3), select(SIZES));
-    (values, 0..10_i64, status).prop_map(|((colors, size), price, status)| {
-        // Some variants spell the names or the values of their colors differently.
-        let name = if price % 2 == 0 { "Color" } else { "color" };
-        let spelled = |color: &str| {
-            if price % 3 == 0 {
-                color.to_uppercase()
-            } else {
-                color.to_owned()
+    let values = (
+        subsequence(COLORS, 0..3),
+        select(SIZES),
+        subsequence(WIDTHS, 0..3),
+    );
+    (values, 0..10_i64, any::<bool>(), status).prop_map(
+        |((colors, size, widths), price, is_on_sale, status)| {
+            // Some variants spell the names or the values of their colors differently.
+            let name = if price % 2 == 0 { "Color" } else { "color" };
+            let spelled = |color: &str| {
+                if price % 3 == 0 {
+                    color.to_uppercase()
+                } else {
+                    color.to_owned()
+                }
+            };
+            let colors = colors
+                .into_iter()
+                .map(|color| attribute(name, &spelled(color)));
+            let widths = widths.into_iter().map(|(text, _)| attribute("width", text));
+            Variant {
+                attributes: colors
+                    .chain(widths)
+                    .chain([attribute("size", size)])
+                    .collect(),
+                is_on_sale,
+                price,
+                status: status.to_owned(),
+                ..Variant::default()
             }
-        };
-        let colors = colors
-            .into_iter()
-            .map(|color| attribute(name, &spelled(color)));
-        Variant {
-            attributes: colors.chain([attribute("size", size)]).collect(),
-            price,
-            status: status.to_owned(),
-            ..Variant::default()
-        }
-    })
+        },
+    )
 }
 
 /// A product with its number. One without variants stands for a deletion.
@@ -67,11 +90,72 @@ fn any_product() -> impl Strategy<Value = (usize, Product)> {
             // It differs between the states of a product, so that a hit cannot combine two of them.
             item: format!("{categories:?} {} ", variants.len()),
             categories: categories.into_iter().map(str::to_owned).collect(),
+            has_image: number % 3 > 0,
             variants,
             ..product(number, &number.to_string(), "Shirt", "")
         };
         (number, product)
     })
+}
+
+fn any_range() -> impl Strategy<Value = (String, NumberRange)> {
+    let bound = || select(&[-1.0, 2.0, 2.5, 3.0, 10.0][..]);
+    let range = prop_oneof![
+        bound().prop_map(NumberRange::at_least),
+        bound().prop_map(NumberRange::at_most)
+    ];
+    let name = select(&["width", "width", "Width", "WIDTH", "size"][..]);
+    (name.prop_map(str::to_owned), range)
+}
+
+fn any_condition() -> impl Strategy<Value = Condition> {
+    let color =
+        |color: &str| Condition::Has(FilterValue::Attribute("color".to_owned(), color.to_owned()));
+    let category = |key: &str| Condition::Has(FilterValue::Category(key.to_owned()));
+    prop_oneof![
+        1 => select(COLORS).prop_map(color),
+        1 => select(CATEGORIES).prop_map(category),
+        3 => any_range().prop_map(|(name, range)| Condition::Range(name, range)),
+        1 => (0..10_i64).prop_map(Condition::PriceMin),
+        1 => (0..10_i64).prop_map(Condition::PriceMax),
+        1 => any::<bool>().prop_map(Condition::InStock),
+        1 => any::<bool>().prop_map(Condition::HasImage),
+        1 => any::<bool>().prop_map(Condition::OnSale),
+    ]
+}
+
+fn any_rule() -> impl Strategy<Value = Rule> {
+    let list = || prop::collection::vec(any_condition(), 0..3);
+    (list(), list(), list()).prop_map(|(all, any, none)| Rule { all, any, none })
+}
+
+fn any_rules() -> impl Strategy<Value = Rules> {
+    let key = select(&RULED[..]).prop_map(str::to_owned);
+    prop::collection::vec((key, any_rule()), 0..3).prop_map(|rules| rules.into_iter().collect())
+}
+
+/// A query with the filters of [`any_query`] or without them, because all filters together would rarely match anything.
+fn any_query_with_conditions() -> impl Strategy<Value = Query> {
+    use proptest::option::weighted;
+    let plain = Query {
+        sort: Sort::Price,
+        ..query("")
+    };
+    let base = prop_oneof![any_query(), Just(plain)];
+    let ranges =
+        prop::collection::vec(any_range(), 0..3).prop_map(|ranges| ranges.into_iter().collect());
+    (
+        base,
+        ranges,
+        weighted(0.3, any::<bool>()),
+        weighted(0.4, any_rule()),
+    )
+        .prop_map(|(base, ranges, on_sale, rule)| Query {
+            on_sale,
+            ranges,
+            rule,
+            ..base
+        })
 }
 
 fn any_query() -> impl Strategy<Value = Query> {
@@ -118,50 +202,112 @@ fn active(product: &Product) -> impl Iterator<Item = &Variant> {
     variants.filter(|variant| variant.status == "active")
 }
 
-/// Returns the values of filters that no active variant has.
-fn unmatched(catalog: &Catalog, query: &Query) -> BTreeSet<FilterValue> {
-    let mut unmatched = BTreeSet::new();
-    for category in &query.categories {
-        let has_it = |product: &Product| is_in(product, category) && active(product).count() > 0;
-        if !catalog.values().any(has_it) {
-            unmatched.insert(FilterValue::Category(category.clone()));
-        }
+fn width_of(value: &str) -> Option<f64> {
+    WIDTHS.iter().find(|(text, _)| *text == value)?.1
+}
+
+/// Whether one of the variant's widths is in all the ranges. No other attribute has numbers.
+fn is_in_ranges(variant: &Variant, ranges: &[(String, NumberRange)]) -> bool {
+    let mut widths = variant
+        .attributes
+        .iter()
+        .filter_map(|own| width_of(&own.value));
+    ranges.is_empty()
+        || widths.any(|width| {
+            ranges.iter().all(|(name, range)| {
+                name.eq_ignore_ascii_case("width") && range.min <= width && width <= range.max
+            })
+        })
+}
+
+fn has(product: &Product, variant: &Variant, wanted: &FilterValue) -> bool {
+    let mut attributes = variant.attributes.iter();
+    match wanted {
+        FilterValue::Sku(sku) => variant.sku == *sku,
+        FilterValue::Slug(slug) => product.slug == *slug,
+        FilterValue::Category(key) => is_in(product, key),
+        FilterValue::Attribute(name, value) => attributes.any(|own| {
+            own.name.eq_ignore_ascii_case(name) && own.value.eq_ignore_ascii_case(value)
+        }),
+        FilterValue::AnyNumber(name) => attributes
+            .any(|own| own.name.eq_ignore_ascii_case(name) && width_of(&own.value).is_some()),
     }
+}
+
+fn meets(product: &Product, variant: &Variant, rule: &Rule) -> bool {
+    let is_met = |condition: &Condition| match condition {
+        Condition::Has(value) => has(product, variant, value),
+        Condition::Range(name, range) => is_in_ranges(variant, &[(name.clone(), *range)]),
+        Condition::PriceMin(min) => variant.price >= *min,
+        Condition::PriceMax(max) => variant.price <= *max,
+        Condition::InStock(wanted) => *wanted == (variant.price < SOLD_OUT),
+        Condition::HasImage(wanted) => *wanted == product.has_image,
+        Condition::OnSale(wanted) => *wanted == variant.is_on_sale,
+    };
+    let ranges = rule.all.iter().filter_map(|condition| match condition {
+        Condition::Range(name, range) => Some((name.clone(), *range)),
+        _ => None,
+    });
+    rule.all.iter().all(is_met)
+        && is_in_ranges(variant, &ranges.collect::<Vec<_>>())
+        && (rule.any.is_empty() || rule.any.iter().any(is_met))
+        && !rule.none.iter().any(is_met)
+}
+
+/// Returns the values of filters that no active variant has.
+fn unmatched(catalog: &Catalog, rules: &Rules, query: &Query) -> BTreeSet<FilterValue> {
+    let plain = query
+        .categories
+        .iter()
+        .filter(|key| !rules.contains_key(*key));
+    let mut wanted: BTreeSet<_> = plain.cloned().map(FilterValue::Category).collect();
     for (name, values) in &query.attributes {
         for value in values {
-            let variants = catalog.values().flat_map(active);
-            let mut attributes = variants.flat_map(|variant| &variant.attributes);
-            if !attributes.any(|own| {
-                own.name.eq_ignore_ascii_case(name) && own.value.eq_ignore_ascii_case(value)
-            }) {
-                unmatched.insert(FilterValue::Attribute(name.clone(), value.clone()));
-            }
+            wanted.insert(FilterValue::Attribute(name.clone(), value.clone()));
         }
     }
-    unmatched
+    for name in query.ranges.keys() {
+        wanted.insert(FilterValue::AnyNumber(name.clone()));
+    }
+    if let Some(Rule { all, any, none }) = &query.rule {
+        wanted.extend(
+            all.iter()
+                .chain(any)
+                .chain(none)
+                .filter_map(Condition::value),
+        );
+    }
+    for product in catalog.values() {
+        wanted.retain(|value| !active(product).any(|variant| has(product, variant, value)));
+    }
+    wanted
 }
 
 /// Returns the cheapest matching variant of each product, cheapest first.
-fn expected(catalog: &Catalog, query: &Query) -> Vec<String> {
-    let is_match = |variant: &&Variant| {
+fn expected(catalog: &Catalog, rules: &Rules, query: &Query) -> Vec<String> {
+    let ranges: Vec<_> = query.ranges.clone().into_iter().collect();
+    let is_match = |product: &Product, variant: &Variant| {
         let has = |(name, values): (&String, &BTreeSet<String>)| {
             variant.attributes.iter().any(|own| {
                 own.name.eq_ignore_ascii_case(name) && values.contains(&own.value.to_lowercase())
             })
         };
+        let is_met = |rule: &Rule| meets(product, variant, rule);
+        let is_listed = |key: &String| is_in(product, key) || rules.get(key).is_some_and(is_met);
         query.attributes.iter().all(has)
+            && (query.categories.is_empty() || query.categories.iter().any(is_listed))
+            && query.rule.as_ref().is_none_or(is_met)
+            && is_in_ranges(variant, &ranges)
+            && query
+                .on_sale
+                .is_none_or(|wanted| wanted == variant.is_on_sale)
             && query.price_min.is_none_or(|min| variant.price >= min)
             && query
                 .in_stock
                 .is_none_or(|wanted| wanted == (variant.price < SOLD_OUT))
     };
-    let is_in_category = |product: &&Product| {
-        let mut wanted = query.categories.iter();
-        query.categories.is_empty() || wanted.any(|category| is_in(product, category))
-    };
-    let products = catalog.values().filter(is_in_category);
-    let best = products.filter_map(|product| {
-        let matches = active(product).filter(is_match);
+    let best = catalog.values().filter_map(|product| {
+        let matches = active(product).filter(|variant| is_match(product, variant));
         let best = matches.min_by_key(|variant| variant.price)?;
         Some((best.price, product.id, product.item.clone() + &best.item))
     });
@@ -179,8 +325,8 @@ fn replace(writer: &mut Writer, product: &Product) {
     }
 }
 
-fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
-    let all = expected(catalog, query);
+fn check(index: &Snapshot, catalog: &Catalog, rules: &Rules, query: &Query) {
+    let all = expected(catalog, rules, query);
     assert_eq!(all_items(index, query.clone()), all);
     let facets = ["category", "*"].map(str::to_owned).into();
     let results = index
@@ -191,17 +337,26 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
         })
         .unwrap();
     assert_eq!(results.total, all.len());
-    assert_eq!(results.unmatched, unmatched(catalog, query));
+    assert_eq!(results.unmatched, unmatched(catalog, rules, query));
     assert!(
         items(&results)
             .iter()
             .eq(all.iter().skip(1).take(query.limit))
     );
-    for (name, values) in [("category", CATEGORIES), ("color", COLORS), ("size", SIZES)] {
+    let widths: Vec<_> = WIDTHS.iter().map(|(text, _)| *text).collect();
+    for (name, values) in [
+        ("category", CATEGORIES),
+        ("color", COLORS),
+        ("size", SIZES),
+        ("width", &widths),
+    ] {
         let total = |value: &&str| {
             let mut only = query.clone();
+            only.ranges
+                .retain(|ranged, _| !ranged.eq_ignore_ascii_case(name));
             let value = (*value).to_owned();
             let was_selected = match name {
+                "category" if rules.contains_key(&value) => return None,
                 "category" => {
                     only.categories = [value.clone()].into();
                     query.categories.contains(&value)
@@ -214,18 +369,24 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
                     .insert(name.to_owned(), [value.clone()].into())
                     .is_some_and(|old_values| old_values.contains(&value)),
             };
-            Some((value, expected(catalog, &only).len()))
+            Some((value, expected(catalog, rules, &only).len()))
                 .filter(|(_, total)| *total > 0 || was_selected)
         };
         let facets = results
             .facets
             .iter()
             .filter(|facet| facet.name.eq_ignore_ascii_case(name));
+        let range = facets.clone().find_map(|facet| facet.range);
         let counted: BTreeMap<_, _> = facets
             .flat_map(|facet| &facet.values)
             .map(|value| (value.value.to_lowercase(), value.count))
             .collect();
         assert_eq!(counted, values.iter().filter_map(total).collect(), "{name}");
+        let mut numbers: Vec<_> = counted.keys().filter_map(|value| width_of(value)).collect();
+        numbers.sort_by(f64::total_cmp);
+        let ends =
+            (2 * numbers.len() > counted.len()).then(|| (numbers[0], numbers[numbers.len() - 1]));
+        assert_eq!(range.map(|range| (range.min, range.max)), ends, "{name}");
     }
 }
 
@@ -235,22 +396,56 @@ proptest! {
     /// Twelve commits cause several merges, after which the variants of a product must still be adjacent.
     #[test]
     fn hits_and_facets_agree_with_a_naive_model(
-        commits in prop::collection::vec(prop::collection::vec(any_product(), 1..5), 12),
-        queries in prop::collection::vec(any_query(), 20),
+        commits in prop::collection::vec((prop::collection::vec(any_product(), 1..5), any_rules()), 12),
+        queries in prop::collection::vec(prop_oneof![any_query(), any_query_with_conditions()], 40),
     ) {
         let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
         let parents = CATEGORIES.iter().filter_map(|name| Some(((*name).to_owned(), name.rsplit_once('/')?.0.to_owned())));
         writer.set_parents(parents.collect()).unwrap();
         let mut catalog = Catalog::new();
-        for changes in commits {
+        for (changes, rules) in commits {
             for (number, product) in changes {
                 replace(&mut writer, &product);
                 catalog.insert(number, product);
             }
             writer.commit("").unwrap();
-            queries.iter().for_each(|query| check(&writer.snapshot(), &catalog, query));
+            writer.set_rules(rules.clone());
+            let index = writer.snapshot();
+            queries.iter().for_each(|query| check(&index, &catalog, &rules, query));
         }
     }
+}
+
+#[test]
+fn a_rule_follows_the_stock_without_a_commit() {
+    let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
+    writer.add(&product(1, "mug", "Mug", "")).unwrap();
+    writer.commit("").unwrap();
+    let rule = Rule {
+        all: vec![Condition::InStock(true)],
+        ..Rule::default()
+    };
+    writer.set_rules([("ready".to_owned(), rule)].into());
+    let ready = Query {
+        categories: ["ready".to_owned()].into(),
+        ..query("")
+    };
+    for (availability, total) in [(0, 0), (1, 1), (0, 0)] {
+        writer.set_availability("mug", availability);
+        assert_eq!(writer.snapshot().search(&ready).unwrap().total, total);
+    }
+}
+
+#[test]
+fn a_query_without_newer_filters_has_the_fingerprint_of_release_0_2() {
+    let released = concat!(
+        r#"{"text":"mug","includes_weak_matches":false,"statuses":["active"],"skus":[],"slugs":[],"categories":[],"attributes":{},"#,
+        r#""price_min":null,"price_max":null,"in_stock":null,"has_image":null,"sort":"Relevance"}"#,
+    );
+    assert_eq!(
+        query("mug").fingerprint(),
+        blake3::hash(released.as_bytes()).as_bytes()[..16]
+    );
 }
 
 #[test]
@@ -286,6 +481,13 @@ fn many_values_are_cut_and_many_hits_are_paged() {
     assert_eq!(
         (facet.values.len(), facet.is_truncated),
         (MAX_FACET_VALUES + 1, true)
+    );
+    assert_eq!(
+        facet.range,
+        Some(NumberRange {
+            min: 0.0,
+            max: 2999.0
+        })
     );
     let last = &facet.values[MAX_FACET_VALUES];
     assert_eq!(
@@ -449,7 +651,7 @@ fn a_draft_is_like_a_product_that_does_not_exist() {
                 FilterValue::Sku(_) => &mut query.skus,
                 FilterValue::Slug(_) => &mut query.slugs,
                 FilterValue::Category(_) => &mut query.categories,
-                FilterValue::Attribute(name, _) => {
+                FilterValue::Attribute(name, _) | FilterValue::AnyNumber(name) => {
                     query.attributes.entry(name.clone()).or_default()
                 }
             };
