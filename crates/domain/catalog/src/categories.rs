@@ -19,7 +19,7 @@ use crate::{Catalog, CatalogError, MAX_FEATURED, Write};
 
 static ALL: Statement = statement(
     "category_list",
-    r#"SELECT key, name, slug, parent, position, description, seo_title, seo_description, in_menu, featured, old_slugs, created_at
+    r#"SELECT key, name, slug, parent, position, description, seo_title, seo_description, in_menu, featured, rule, old_slugs, created_at
     FROM stanchion_catalog.categories ORDER BY key
     COLLATE "C" --? postgres"#,
 );
@@ -47,14 +47,18 @@ impl Catalog {
         Ok(query.read(&self.store, read_category).await?)
     }
 
-    /// Lists the categories by key. Without `any_status`, only public products are featured, and a category needs a public product, in it
-    /// or in a descendant.
+    /// Lists the categories by key. Without `any_status`, only public products are featured, and a category needs a public product or a
+    /// rule, in it or in a descendant.
     pub async fn list_categories(&self, any_status: bool) -> Result<Vec<Category>, CatalogError> {
         let mut all = self.categories().await?;
         if !any_status {
             let active = self.active_categories().await?;
             let tree = Tree::new(all.clone(), self.store.clock().now());
-            let visible = active.iter().flat_map(|key| tree.lineage(key));
+            let ruled = all
+                .iter()
+                .filter(|category| category.rule.is_some())
+                .map(|category| &category.key);
+            let visible = active.iter().chain(ruled).flat_map(|key| tree.lineage(key));
             let visible: HashSet<&str> = visible.map(|category| category.key.as_str()).collect();
             all.retain(|category| visible.contains(&*category.key));
         }

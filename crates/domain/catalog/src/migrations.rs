@@ -34,6 +34,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "orphaned_publications",
             sql: include_str!("../migrations/sqlite/0006_orphaned_publications.sql"),
         },
+        Migration {
+            version: 7,
+            name: "category_rules",
+            sql: include_str!("../migrations/sqlite/0007_category_rules.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -65,6 +70,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 6,
             name: "orphaned_publications",
             sql: include_str!("../migrations/postgres/0006_orphaned_publications.sql"),
+        },
+        Migration {
+            version: 7,
+            name: "category_rules",
+            sql: include_str!("../migrations/postgres/0007_category_rules.sql"),
         },
     ],
 };

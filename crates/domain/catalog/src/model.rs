@@ -12,6 +12,7 @@ pub mod limits;
 mod options;
 pub(crate) mod price;
 mod product;
+mod rule;
 mod variant;
 
 pub use attributes::{AttributeValue, Attributes, Private, Scalar};
@@ -29,4 +30,5 @@ pub use inbox::{InboxFile, InboxOrigin, InboxPlace};
 pub use options::{OptionValues, ProductOption, arrange_options};
 pub use price::{LAST_TIME, Money, Price, PriceRange, Sale, amount_at};
 pub use product::{Origin, Product, ProductFields, ProductLink, Revision, Status};
+pub use rule::{CategoryRule, Condition};
 pub use variant::{Component, FoundVariant, Variant, VariantFields};

@@ -216,6 +216,7 @@ pub(crate) fn read_category(row: &Row<'_>) -> Result<Category, StoreError> {
         seo_description: reader.optional_text("seo_description")?,
         in_menu: row.get("in_menu")?,
         featured: reader.json("featured")?,
+        rule: reader.json("rule")?,
         created_at: row.time("created_at")?,
         old_slugs: reader.json("old_slugs")?,
     };

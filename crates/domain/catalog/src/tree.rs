@@ -95,6 +95,7 @@ impl Tree {
             seo_description: None,
             in_menu: true,
             featured: Vec::new(),
+            rule: None,
             created_at: self.now,
             old_slugs: Vec::new(),
         })
@@ -114,6 +115,10 @@ impl Tree {
             (None, CategoryEdit::Patch(_)) => return Err(CatalogError::NotFound),
         };
         let (CategoryEdit::Put(patch) | CategoryEdit::Patch(patch)) = edit;
+        // A rule is replaced as a whole. Merging it with the old lists would publish other products than its preview has shown.
+        if patch.get("rule").is_some() {
+            document["rule"] = Value::Null;
+        }
         json_patch::merge(&mut document, patch);
         let mut errors = Vec::new();
         check_line(&mut errors, "/key", key, MAX_CATEGORY);
@@ -145,6 +150,7 @@ impl Tree {
             seo_description: input.seo_description,
             in_menu: input.in_menu.unwrap_or(true),
             featured: input.featured.unwrap_or_default(),
+            rule: input.rule,
             created_at: current
                 .as_ref()
                 .map_or(self.now, |category| category.created_at),
@@ -183,6 +189,14 @@ impl Tree {
         }
         if let Some(summary) = &new.seo_description {
             check_line(errors, "/seo_description", summary, MAX_SEO_DESCRIPTION);
+        }
+        // A stored rule can have a later release's conditions, which must not block other edits.
+        let stored = self.get(&new.key).and_then(|old| old.rule.as_ref());
+        if let Some(rule) = &new.rule
+            && Some(rule) != stored
+            && let Err(invalid) = rule.parse()
+        {
+            errors.extend(invalid);
         }
         let others = self
             .categories

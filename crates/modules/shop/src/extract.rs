@@ -1,13 +1,15 @@
-//! Path parameters of the shop.
+//! Parameters that the routes of several modules share.
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use stanchion_catalog::{Catalog, CatalogError, is_slug};
+use stanchion_catalog::{Catalog, CatalogError, Category, is_slug};
 use stanchion_kernel::Uuid;
-use stanchion_web::extract::named;
+use stanchion_web::auth::{Caller, Scope, forbidden};
+use stanchion_web::extract::{QueryParameters, named};
 use stanchion_web::problem::Problem;
 
 use crate::ShopError;
+use crate::access::can_read_inactive;
 
 /// The id or the slug of a product in a path. Anything else returns `not-found`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,5 +67,38 @@ impl<S: Send + Sync> FromRequestParts<S> for CategoryKey {
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         let key = named(parts, state, |key| (!key.contains('\0')).then_some(key));
         key.await.map(Self)
+    }
+}
+
+/// Query parameters of the routes that return categories.
+#[derive(Clone, Copy, Debug, serde::Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct CategoryQuery {
+    /// Whether to add `rule` to a category that has one. Requires `catalog:write`
+    #[serde(default)]
+    pub details: bool,
+}
+
+impl QueryParameters for CategoryQuery {
+    fn ignores(name: &str) -> bool {
+        name != "details"
+    }
+}
+
+impl CategoryQuery {
+    /// Rejects `details` unless the caller is an editor, because a rule can name unreleased goods.
+    pub fn authorize(self, caller: &Caller) -> Result<(), Problem> {
+        if self.details && !can_read_inactive(caller) {
+            return Err(forbidden(Scope::CatalogWrite));
+        }
+        Ok(())
+    }
+
+    /// Removes the rule unless it was requested. Release 0.2 would reject it in a response that is sent back.
+    pub fn view(self, mut category: Category) -> Category {
+        if !self.details {
+            category.rule = None;
+        }
+        category
     }
 }

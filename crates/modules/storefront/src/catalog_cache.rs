@@ -141,6 +141,8 @@ pub enum ListKey {
     Categories {
         /// Whether the list contains those without active products.
         all: bool,
+        /// Whether it contains their rules.
+        details: bool,
     },
 }
 

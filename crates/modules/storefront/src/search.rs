@@ -6,6 +6,7 @@ mod documents;
 mod indexer;
 mod misses;
 mod peers;
+mod rules;
 mod synonyms;
 
 use std::collections::BTreeSet;
@@ -27,6 +28,7 @@ use tokio::sync::watch;
 use self::categories::Categories;
 pub(crate) use self::documents::{DISABLED, SearchItem};
 use self::misses::Misses;
+pub(crate) use self::rules::parse_rule;
 
 /// Purpose of the key for cursors.
 const CURSOR_CONTEXT: &str = "stanchion 2026-12 search cursor check";
@@ -257,6 +259,10 @@ impl Search {
         let requested = std::mem::take(&mut query.categories);
         let key_of = |requested: &str| index.categories.key_of(requested).to_owned();
         query.categories = requested.iter().map(|category| key_of(category)).collect();
+        let in_rule = query
+            .rule
+            .as_mut()
+            .map(|rule| index.categories.resolve_slugs(rule));
         if let Some((_, featured)) = index.categories.find_only(&requested) {
             query.featured = featured.clone();
         }
@@ -271,6 +277,8 @@ impl Search {
                     .collect();
                 let unmatched = requested
                     .into_iter()
+                    .filter(|category| !index.categories.is_always_public(&key_of(category)))
+                    .chain(in_rule.unwrap_or_default())
                     .filter(|category| keys.contains(&FilterValue::Category(key_of(category))));
                 results
                     .unmatched

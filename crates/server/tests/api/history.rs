@@ -1,6 +1,7 @@
 //! The history, bulk changes and undo. These servers run no actions in the background, so each test decides when one continues.
 
 mod bulk;
+mod category_rules;
 mod prior_prices;
 mod records;
 mod undo;

@@ -30,7 +30,8 @@ const STRICT: [&str; 7] = [
 
 /// Fields that responses have gained since 0.2.0, which that release accepts or which a client gets only on request, or after
 /// setting them.
-const HARMLESS_TO_0_2: [(&str, &str); 5] = [
+const HARMLESS_TO_0_2: [(&str, &str); 6] = [
+    ("/v1/categories/{key}", "/rule"),
     ("/v1/limits/{name}", "/quota"),
     ("/v1/locations/{code}", "/public"),
     ("/v1/products/{product}", "/variants/*/lowest_prior_price"),

@@ -153,7 +153,7 @@ async fn fill(server: &Server) -> Vec<String> {
         .ok(
             Method::PATCH,
             "/v1/categories/outdoors",
-            json!({"slug": "outside"}),
+            json!({"slug": "outside", "rule": {"all": ["on_sale=true"]}}),
         )
         .await;
     server
@@ -183,7 +183,7 @@ async fn fill(server: &Server) -> Vec<String> {
         format!("/v1/reservations/{}", id_of(&reserved)),
         format!("/v1/jobs/{}", id_of(&job)),
         "/v1/keys".to_owned(),
-        "/v1/categories".to_owned(),
+        "/v1/categories?details=true".to_owned(),
     ];
     tent.into_iter().chain(paths).collect()
 }

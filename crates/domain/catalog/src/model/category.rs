@@ -2,6 +2,8 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
+use super::CategoryRule;
+
 /// A node in the category tree. It is created automatically when a product first uses it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Category {
@@ -31,6 +33,10 @@ pub struct Category {
     /// Ids of the products that `sort=featured` puts first, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub featured: Vec<Uuid>,
+    /// The rule that adds products to it, if it has one. Only with `details=true`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub rule: Option<CategoryRule>,
     /// Time of creation.
     #[schema(value_type = String, format = DateTime)]
     pub created_at: Timestamp,
@@ -74,6 +80,9 @@ pub struct CategoryInput {
     /// Ids of up to 500 products that a listing shows first, in this order.
     #[schema(max_items = 500)]
     pub featured: Option<Vec<Uuid>>,
+    /// A rule that adds products, or `null` to remove it. It replaces the old rule as a whole, and makes the category and its ancestors
+    /// public even while they are empty.
+    pub rule: Option<CategoryRule>,
 }
 
 /// A change of a category, as JSON with the fields of [`CategoryInput`].

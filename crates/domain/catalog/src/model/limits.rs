@@ -20,6 +20,10 @@ pub const MAX_SEO_DESCRIPTION: usize = 1_000;
 pub const MAX_CATEGORY: usize = 200;
 /// Largest number of categories of a product.
 pub const MAX_PRODUCT_CATEGORIES: usize = 32;
+/// Largest number of conditions in a category's rule.
+pub const MAX_CONDITIONS: usize = 16;
+/// Largest length of a condition.
+pub const MAX_CONDITION: usize = 300;
 /// Largest weight in grams: 1,000 tonnes.
 pub const MAX_WEIGHT: i64 = 1_000_000_000;
 /// Largest number of options of a product.

@@ -4,10 +4,10 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use stanchion_catalog::{Category, CategoryEdit, CategoryInput};
-use stanchion_shop::extract::CategoryKey;
+use stanchion_shop::extract::{CategoryKey, CategoryQuery};
 use stanchion_shop::problems::EditProblems;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{MergePatch, Strict};
+use stanchion_web::extract::{MergePatch, Query, Strict};
 use stanchion_web::problem::Problem;
 
 use crate::Merchant;
@@ -16,7 +16,7 @@ use crate::problems::DeleteCategoryProblems;
 /// Create or update a category
 ///
 /// Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing.
-#[utoipa::path(put, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey),
+#[utoipa::path(put, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey, CategoryQuery),
     request_body(content = CategoryInput, description = "The category"),
     responses(
         (status = 200, description = "Updated category", body = Category),
@@ -27,6 +27,7 @@ pub(crate) async fn put_category(
     State(merchant): State<Arc<Merchant>>,
     CategoryKey(key): CategoryKey,
     caller: Caller,
+    Query(query): Query<CategoryQuery>,
     body: Strict<serde_json::Value>,
 ) -> Result<(StatusCode, Json<Category>), Problem> {
     let edit = CategoryEdit::Put(body.value);
@@ -37,13 +38,14 @@ pub(crate) async fn put_category(
     } else {
         StatusCode::OK
     };
-    Ok((status, Json(saved.category)))
+    Ok((status, Json(query.view(saved.category))))
 }
 
 /// Update some fields of a category
 ///
-/// The body is a JSON Merge Patch (RFC 7396). A new `parent` moves the category with its descendants, and changes no product.
-#[utoipa::path(patch, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey),
+/// The body is a JSON Merge Patch (RFC 7396), except that `rule` is replaced as a whole. A new `parent` moves the category with its
+/// descendants, and changes no product.
+#[utoipa::path(patch, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey, CategoryQuery),
     request_body(content((CategoryInput = "application/merge-patch+json"), (CategoryInput = "application/json")),
         description = "Fields to change"),
     responses((status = 200, description = "Updated category", body = Category), EditProblems))]
@@ -51,12 +53,13 @@ pub(crate) async fn update_category(
     State(merchant): State<Arc<Merchant>>,
     CategoryKey(key): CategoryKey,
     caller: Caller,
+    Query(query): Query<CategoryQuery>,
     MergePatch(patch): MergePatch,
 ) -> Result<Json<Category>, Problem> {
     let edit = CategoryEdit::Patch(patch);
     let products = merchant.products.by(caller.author());
     let saved = products.put_category(&key, edit).await?;
-    Ok(Json(saved.category))
+    Ok(Json(query.view(saved.category)))
 }
 
 /// Delete an empty category

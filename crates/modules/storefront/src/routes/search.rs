@@ -39,10 +39,11 @@ pub(crate) struct SearchPage<'a> {
     /// description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
     #[schema(value_type = Vec<SearchItem>)]
     similar: Vec<Box<RawValue>>,
-    /// The requested category, for the heading of its page. It is missing if the request has several, or if no active product is in it.
+    /// The requested category, for the heading of its page. It is missing if the request has several, or if it is not public.
     #[serde(skip_serializing_if = "Option::is_none")]
     category: Option<SearchedCategory<'a>>,
     /// Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
+    /// Also each `attribute_min` and `attribute_max` whose attribute has no numbers, and such conditions in `rule`.
     unmatched_filters: Vec<UnmatchedFilter>,
     /// The requested facets. One for an attribute that no match has is empty.
     facets: Vec<Facet<'a>>,
@@ -82,6 +83,14 @@ struct Facet<'a> {
     values: Vec<FacetValue<'a>>,
     /// Whether there are more than 100 values.
     truncated: bool,
+    /// The lowest number, if most of the values are numbers. Like `max`, it also covers the values beyond the first 100.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    min: Option<f64>,
+    /// The highest number, if most of the values are numbers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    max: Option<f64>,
 }
 
 /// A value of a facet.
@@ -126,7 +135,7 @@ struct Correction<'a> {
         ("q" = Option<String>, Query, description = "Search text. Typos are corrected, and words are dropped if no \
             product contains all of them"),
         ("category" = Option<Vec<String>>, Query, description = "Up to 20 category keys or slugs, combined with OR. Each \
-            includes its descendants"),
+            includes its descendants, and the products that its own rule adds"),
         ("slug" = Option<Vec<String>>, Query, description = "Up to 100 current slugs, combined with OR"),
         ("sku" = Option<Vec<String>>, Query, description = "Up to 100 exact SKUs, combined with OR. Variants of one product \
             share an item"),
@@ -147,6 +156,13 @@ struct Correction<'a> {
         ("limit" = Option<u32>, Query, description = "Maximum number of items; default 24", minimum = 1, maximum = 200),
         ("offset" = Option<u32>, Query, description = "Number of items to skip, for page numbers", maximum = 1000),
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same text, filters and order"),
+        ("on_sale" = Option<bool>, Query, description = "With `true`, only variants whose sale is in effect. \
+            With `false`, only those at their regular price"),
+        ("attribute_min" = Option<Vec<String>>, Query, description = "Inclusive lower bounds of attributes or options, each as \
+            `NAME:NUMBER`, such as `width:80.5`. They count toward the 8 names of `attribute`"),
+        ("attribute_max" = Option<Vec<String>>, Query, description = "Inclusive upper bounds, like `attribute_min`"),
+        ("rule" = Option<String>, Query, description = "A category's `rule` as JSON, to preview the products that it would add. \
+            Requires `catalog:write`"),
     ),
     responses(
         (status = 200, description = "Page of results", body = SearchPage<'static>, headers(
@@ -207,15 +223,16 @@ fn page<'a>(
         name: category.name.clone(),
         slug: category.slug.clone(),
     };
-    // A category without active products must look like one that does not exist.
-    let is_hidden = results
-        .unmatched
-        .iter()
-        .any(|value| matches!(value, FilterValue::Category(_)));
+    // A category without active products must look like one that does not exist, unless a rule makes it public.
+    let is_unmatched = categories.iter().any(|sent| {
+        results
+            .unmatched
+            .contains(&FilterValue::Category(sent.clone()))
+    });
     let category = index
         .categories
         .find_only(categories)
-        .filter(|_| !is_hidden)
+        .filter(|(category, _)| !is_unmatched || index.categories.is_always_public(&category.key))
         .map(|(category, _)| {
             let mut ancestors: Vec<_> = index.categories.ancestors(category).map(link).collect();
             ancestors.reverse();
@@ -245,6 +262,8 @@ fn page<'a>(
             name: &facet.name,
             values: values.collect(),
             truncated: facet.is_truncated,
+            min: facet.range.map(|range| range.min),
+            max: facet.range.map(|range| range.max),
         }
     });
     let corrected = results.corrected.iter();

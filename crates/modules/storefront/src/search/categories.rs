@@ -1,15 +1,19 @@
 //! The categories that the index keeps in memory, so that a category page needs no database.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use stanchion_catalog::{Catalog, CatalogError, Category, MAX_CATEGORY_DEPTH};
-use stanchion_search::Featured;
+use stanchion_search::{Featured, Rule};
+
+use super::parse_rule;
 
 #[derive(Debug, Default)]
 pub(crate) struct Categories {
     by_key: HashMap<String, (Category, Featured)>,
     /// The key for each present or old slug.
     keys: HashMap<String, String>,
+    /// Keys of the categories with a rule, and of their ancestors.
+    always_public: HashSet<String>,
 }
 
 impl Categories {
@@ -24,7 +28,47 @@ impl Categories {
                 .by_key
                 .insert(category.key.clone(), (category, featured));
         }
+        let all = categories.by_key.values().map(|(category, _)| category);
+        categories.always_public = all
+            .filter(|category| category.rule.is_some())
+            .flat_map(|category| categories.ancestors(category).chain([category]))
+            .map(|category| category.key.clone())
+            .collect();
         Ok(categories)
+    }
+
+    /// Whether a rule makes a category public even while it is empty.
+    pub(crate) fn is_always_public(&self, key: &str) -> bool {
+        self.always_public.contains(key)
+    }
+
+    /// Returns the rules by the key of their category. One that only a later release understands adds no products.
+    pub(super) fn rules(&self) -> BTreeMap<String, Rule> {
+        let mut rules = BTreeMap::new();
+        for (key, (category, _)) in &self.by_key {
+            match category.rule.as_ref().map(parse_rule) {
+                Some(Ok(mut rule)) => {
+                    self.resolve_slugs(&mut rule);
+                    rules.insert(key.clone(), rule);
+                }
+                Some(Err(_)) => tracing::warn!(
+                    category = key,
+                    "a category's rule is invalid and has no effect; replace it"
+                ),
+                None => {}
+            }
+        }
+        rules
+    }
+
+    /// Replaces the categories in a rule with their keys, and returns them as they were written.
+    pub(super) fn resolve_slugs(&self, rule: &mut Rule) -> Vec<String> {
+        let mut written = Vec::new();
+        for category in rule.categories_mut() {
+            let key = self.key_of(category).to_owned();
+            written.push(std::mem::replace(category, key));
+        }
+        written
     }
 
     pub(crate) fn get(&self, key: &str) -> Option<&Category> {

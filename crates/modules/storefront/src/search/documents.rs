@@ -138,6 +138,7 @@ fn to_indexed_variant(
         description: fields.description.clone(),
         attributes: values(&fields.attributes).chain(options).collect(),
         price: variant.price.amount,
+        is_on_sale: variant.price.compare_at.is_some(),
         status: status.to_owned(),
         is_always_available: !fields.track_stock && fields.components.is_empty(),
         item: json_fields(&VariantPart {

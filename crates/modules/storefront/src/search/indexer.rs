@@ -364,7 +364,12 @@ impl<'a> Indexer<'a> {
     async fn load_categories(&mut self) -> Result<(), Failure> {
         let categories = Categories::read(self.search.shop.catalog()).await?;
         let parents = categories.parents();
-        self.write(|writer| writer.set_parents(parents)).await?;
+        let rules = categories.rules();
+        self.write(|writer| {
+            writer.set_rules(rules);
+            writer.set_parents(parents)
+        })
+        .await?;
         let paths = categories.paths();
         let outdated = self
             .write(|writer| writer.set_category_paths(paths))

@@ -19,8 +19,8 @@ on_both_databases! {
 const PAGE: &str = "/v1/products/a";
 const DAY: Duration = Duration::from_hours(24);
 /// These move a date of all sales to just after their last write, as if the time had come.
-const START_SALES: &str = "UPDATE stanchion_catalog.variants SET sale_starts_at = updated_at + $1";
-const END_SALES: &str = "UPDATE stanchion_catalog.variants SET sale_ends_at = repriced_at + $1";
+pub(super) const START_SALES: &str = "UPDATE stanchion_catalog.variants SET sale_starts_at = updated_at + $1 WHERE sale_price IS NOT NULL";
+pub(super) const END_SALES: &str = "UPDATE stanchion_catalog.variants SET sale_ends_at = repriced_at + $1 WHERE sale_price IS NOT NULL";
 
 async fn a_sale_shows_the_lowest_prior_price_if_it_is_known(shop: Shop) {
     shop.create("a", json!({})).await;
@@ -147,7 +147,7 @@ async fn pass_days(shop: &Shop, days: u32) {
 }
 
 /// Lets a date of all sales pass, without a request that writes.
-async fn move_sale_date(shop: &Shop, statement: &'static str) {
+pub(super) async fn move_sale_date(shop: &Shop, statement: &'static str) {
     let query = Query::new("move_sale_date", statement).bind_duration(Duration::from_micros(1));
     query.execute(&shop.world.store).await.unwrap();
     assert!(shop.world.catalog.apply_sale_dates().await.unwrap() > 0);

@@ -94,6 +94,7 @@ async fn find(
 ) -> Vec<Box<RawValue>> {
     let query = Query {
         categories: [category].into(),
+        ignores_category_rules: true,
         statuses: vec![Status::Active.to_string()],
         sort: Sort::Featured,
         limit: limit + 1,

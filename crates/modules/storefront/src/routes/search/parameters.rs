@@ -1,9 +1,13 @@
 //! The query parameters of `GET /v1/search`.
 
-use stanchion_catalog::{ATTRIBUTE_NAME_RULE, MAX_LIMIT, Status, is_attribute_name, normalize_sku};
+use stanchion_catalog::{
+    ATTRIBUTE_NAME_RULE, CategoryRule, Condition, FieldError, MAX_LIMIT, Status, is_attribute_name,
+    normalize_sku,
+};
 use stanchion_guard::Switch;
-use stanchion_search::{FilterValue, Query, Sort};
-use stanchion_web::extract::{Parameters, boolean, number, once, unknown};
+use stanchion_search::{FilterValue, NumberRange, Query, Sort};
+use stanchion_web::auth::{Scope, forbidden};
+use stanchion_web::extract::{Parameters, number, once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::openapi::schema::{ObjectBuilder, Type};
 use utoipa::openapi::{RefOr, Schema};
@@ -11,11 +15,11 @@ use utoipa::{PartialSchema, ToSchema};
 
 use super::unmatched::SentFilters;
 use crate::Storefront;
-use crate::search::DISABLED;
+use crate::search::{DISABLED, parse_rule};
 
 const DEFAULT_LIMIT: u32 = 24;
 const MAX_OFFSET: u32 = 1_000;
-/// Largest number of `attribute` parameters, of `slug` parameters, and of `sku` parameters.
+/// Largest number of values of a filter that can be repeated.
 const MAX_VALUES: usize = 100;
 /// Largest number of `category` parameters. It is lower, because each one walks the tree of categories.
 const MAX_CATEGORIES: usize = 20;
@@ -56,6 +60,7 @@ impl SearchParameters {
         let mut read = Self::default();
         let mut statuses = Vec::new();
         let mut text = None;
+        let mut rule = None;
         let mut sort = None;
         let mut limit = None;
         let mut offset = None;
@@ -64,10 +69,8 @@ impl SearchParameters {
             match name.as_str() {
                 "q" => once(&mut text, &name, value)?,
                 "status" => statuses.push(parse_status(&value)?),
-                "price_min" => once(&mut query.price_min, &name, amount(&name, &value)?)?,
-                "price_max" => once(&mut query.price_max, &name, amount(&name, &value)?)?,
-                "in_stock" => once(&mut query.in_stock, &name, boolean(&name, &value)?)?,
-                "has_image" => once(&mut query.has_image, &name, boolean(&name, &value)?)?,
+                "rule" if is_editor => once(&mut rule, &name, value)?,
+                "rule" => return Err(forbidden(Scope::CatalogWrite)),
                 "facet" if value == "*" || is_attribute_name(&value) => query.facets.push(value),
                 "facet" => return Err(invalid(format!("a facet {ATTRIBUTE_NAME_RULE}"))),
                 "sort" => once(&mut sort, &name, parse_sort(&value)?)?,
@@ -76,6 +79,9 @@ impl SearchParameters {
                 "cursor" => once(&mut read.cursor, &name, value)?,
                 _ => read.add_filter(&name, &value)?,
             }
+        }
+        if let Some(json) = rule {
+            read.add_rule(&json)?;
         }
         if offset.is_some_and(|offset: u32| offset > MAX_OFFSET || read.cursor.is_some()) {
             return Err(invalid(
@@ -107,30 +113,51 @@ impl SearchParameters {
         Ok(read)
     }
 
-    /// Adds a value of a filter that can be repeated.
     fn add_filter(&mut self, name: &str, value: &str) -> Result<(), Problem> {
         let query = &mut self.query;
-        let (wanted, max) = match name {
-            "category" => {
-                query.categories.insert(value.to_owned());
-                (FilterValue::Category(value.to_owned()), MAX_CATEGORIES)
-            }
-            "slug" => {
-                query.slugs.insert(value.to_owned());
-                (FilterValue::Slug(value.to_owned()), MAX_VALUES)
-            }
-            "sku" => {
-                let sku = normalize_sku(value.to_owned());
-                query.skus.insert(sku.clone());
-                (FilterValue::Sku(sku), MAX_VALUES)
-            }
-            "attribute" => {
-                let (attribute, text) = parse_attribute(value)?;
+        let wanted = match Condition::parse(name, value).map_err(invalid)? {
+            Some(Condition::HasImage(wanted)) => return once(&mut query.has_image, name, wanted),
+            Some(Condition::InStock(wanted)) => return once(&mut query.in_stock, name, wanted),
+            Some(Condition::OnSale(wanted)) => return once(&mut query.on_sale, name, wanted),
+            Some(Condition::PriceMin(min)) => return once(&mut query.price_min, name, min),
+            Some(Condition::PriceMax(max)) => return once(&mut query.price_max, name, max),
+            Some(Condition::Attribute(attribute, text)) => {
                 let accepted = query.attributes.entry(attribute.clone()).or_default();
                 accepted.insert(text.clone());
-                (FilterValue::Attribute(attribute, text), MAX_VALUES)
+                FilterValue::Attribute(attribute, text)
             }
-            _ => return Err(unknown(name)),
+            Some(Condition::AttributeMin(attribute, min)) => {
+                let range = query.ranges.entry(attribute.clone());
+                range
+                    .or_insert(NumberRange::ALL)
+                    .narrow(NumberRange::at_least(min));
+                FilterValue::AnyNumber(attribute)
+            }
+            Some(Condition::AttributeMax(attribute, max)) => {
+                let range = query.ranges.entry(attribute.clone());
+                range
+                    .or_insert(NumberRange::ALL)
+                    .narrow(NumberRange::at_most(max));
+                FilterValue::AnyNumber(attribute)
+            }
+            Some(Condition::Category(category)) => {
+                query.categories.insert(category.clone());
+                FilterValue::Category(category)
+            }
+            None if name == "slug" => {
+                query.slugs.insert(value.to_owned());
+                FilterValue::Slug(value.to_owned())
+            }
+            None if name == "sku" => {
+                let sku = normalize_sku(value.to_owned());
+                query.skus.insert(sku.clone());
+                FilterValue::Sku(sku)
+            }
+            None => return Err(unknown(name)),
+        };
+        let max = match wanted {
+            FilterValue::Category(_) => MAX_CATEGORIES,
+            _ => MAX_VALUES,
         };
         self.filters.add(name, value, wanted);
         if self.filters.count(name) > max {
@@ -138,6 +165,26 @@ impl SearchParameters {
                 "at most {max} values of `{name}` are allowed"
             )));
         }
+        Ok(())
+    }
+
+    /// Adds the rule of a preview. Its conditions appear in `unmatched_filters` like parameters of their own.
+    fn add_rule(&mut self, json: &str) -> Result<(), Problem> {
+        let sent: CategoryRule =
+            stanchion_kernel::json::from_slice(json.as_bytes()).map_err(|_| {
+                invalid(
+                    "`rule` must be a JSON object with lists of strings in `all`, `any` or `none`",
+                )
+            })?;
+        let rule = parse_rule(&sent).map_err(|errors| invalid_rule(&errors))?;
+        for (text, condition) in sent.texts().zip(rule.conditions()) {
+            if let Some((name, value)) = text.split_once('=')
+                && let Some(wanted) = condition.value()
+            {
+                self.filters.add(name, value, wanted);
+            }
+        }
+        self.query.rule = Some(rule);
         Ok(())
     }
 
@@ -187,21 +234,11 @@ fn parse_sort(value: &str) -> Result<Sort, Problem> {
     sort.ok_or_else(|| one_of("sort", &SORTS.map(|(name, _)| name)))
 }
 
-fn parse_attribute(pair: &str) -> Result<(String, String), Problem> {
-    match pair.split_once(':') {
-        Some((name, value)) if is_attribute_name(name) => Ok((name.to_owned(), value.to_owned())),
-        Some(_) => Err(invalid(format!("an attribute {ATTRIBUTE_NAME_RULE}"))),
-        None => Err(invalid("`attribute` must have the form `NAME:VALUE`")),
-    }
-}
-
-fn amount(name: &str, value: &str) -> Result<i64, Problem> {
-    let amount = value.parse().ok().filter(|amount| *amount >= 0);
-    amount.ok_or_else(|| {
-        invalid(format!(
-            "`{name}` must be an integer in minor units, such as 4999 for 49.99"
-        ))
-    })
+fn invalid_rule(errors: &[FieldError]) -> Problem {
+    let reasons = errors
+        .iter()
+        .map(|error| format!("`{}` {}", error.pointer, error.message));
+    invalid(reasons.collect::<Vec<_>>().join("; "))
 }
 
 fn one_of(name: &str, values: &[&str]) -> Problem {

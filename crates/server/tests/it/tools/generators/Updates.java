@@ -77,10 +77,11 @@ public class Updates {
         check("put_variant", page, () -> catalog.putVariant(variant, "*", new VariantPatch().cost(500L)), "/variants/0/cost");
         check("update_variant", page, () -> catalog.updateVariant(variant, "*", new VariantPatch().cost(600L)), "/variants/0/cost");
 
-        var category = "/v1/categories/camping";
-        send("PUT", category, "{'description': 'Outdoors', 'featured': ['%s']}".formatted(leaves(product).get("/id")));
-        check("put_category", category, () -> catalog.putCategory("camping", new CategoryInput().name("Camp")), "/name");
-        check("update_category", category, () -> catalog.updateCategory("camping", new CategoryInput().name("Tents")), "/name");
+        var category = "/v1/categories/camping?details=true";
+        send("PUT", category, "{'description': 'Outdoors', 'rule': {'all': ['on_sale=true']}, 'featured': ['%s']}"
+                .formatted(leaves(product).get("/id")));
+        check("put_category", category, () -> catalog.putCategory("camping", new CategoryInput().name("Camp"), null), "/name");
+        check("update_category", category, () -> catalog.updateCategory("camping", new CategoryInput().name("Tents"), null), "/name");
 
         send("PUT", "/v1/search/synonyms", "{'groups': [['tent', 'shelter']]}");
         var synonyms = new Synonyms().addGroupsItem(List.of("tent", "dome"));
