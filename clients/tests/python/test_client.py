@@ -358,6 +358,19 @@ def test_iterators_read_all_pages(connect, direct, faults, stocked):
     assert len(list(client.iterate_search(category=[category], limit=2, offset=1, facet=["*", "category"]))) == 4
 
 
+def test_a_category_finds_its_products_by_a_rule(direct, stocked):
+    category, tag = unique(), unique()
+    reduced, _ = stocked(attributes={"tags": tag, "width": 80.5}, sale={"price": 50})
+    stocked(attributes={"tags": tag, "width": 90})
+    rule = {"all": [f"attribute=tags:{tag}", "on_sale=true"]}
+    assert direct.search_products(rule=json.dumps(rule))["total"] == 1
+    assert direct.put_category(category, {"rule": rule}, details=True)["rule"] == rule
+
+    page = direct.search_products(category=[category], attribute_min=["width:80"], on_sale=True, facet=["width"])
+    assert ([item["id"] for item in page["items"]], page["facets"][0]["max"]) == ([reduced], 80.5)
+    assert "rule" not in direct.update_category(category, {"rule": None}, details=True)
+
+
 def test_an_update_starts_again_after_a_conflict_but_not_after_a_lost_response(connect, direct, faults, stocked):
     slug, client, rounds = unique(), connect(), []
     id, sku = stocked(slug=slug)

@@ -329,6 +329,20 @@ test("iterators read all pages", async () => {
   assert.equal((await collect(direct.iterateSearch({ category: [category], limit: 2, offset: 1, facet: ["*", "category"] }))).length, 4);
 });
 
+test("a category finds its products by a rule", async () => {
+  const category = unique();
+  const tag = unique();
+  const reduced = await stocked({ attributes: { tags: tag, width: 80.5 }, sale: { price: 50 } });
+  await stocked({ attributes: { tags: tag, width: 90 } });
+  const rule = { all: [`attribute=tags:${tag}`, "on_sale=true"] };
+  assert.equal((await direct.searchProducts({ rule: JSON.stringify(rule) })).total, 1);
+  assert.deepEqual((await direct.putCategory(category, { rule }, { details: true })).rule, rule);
+
+  const page = await direct.searchProducts({ category: [category], attribute_min: ["width:80"], on_sale: true, facet: ["width"] });
+  assert.deepEqual([page.items.map(({ variant }) => variant.sku), page.facets[0]?.max], [[reduced.sku], 80.5]);
+  assert.equal((await direct.updateCategory(category, { rule: null }, { details: true })).rule, undefined);
+});
+
 test("an update starts again after a conflict, but not after a lost response", async () => {
   const slug = unique();
   const { id, variantId, lines } = await stocked({ slug });
