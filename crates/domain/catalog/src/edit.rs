@@ -23,7 +23,7 @@ use crate::model::limits::MAX_VARIANTS;
 use crate::model::{
     FieldError, Product, ProductFields, Variant, VariantFields, normalize_sku, reject,
 };
-use crate::{Audience, CatalogError, Precondition, ProductInput, VariantInput};
+use crate::{Audience, CatalogError, Precondition, ProductInput, VariantInput, ViewContext};
 
 /// The fields of a variant that can stand at the top level. The others would be ambiguous or pointless there.
 pub const FLAT_FIELDS: [&str; 11] = [
@@ -227,9 +227,10 @@ impl ProductEdit {
         if current.is_none() || !self.fields.is_empty() || self.kind == EditKind::CompleteLine {
             input.fields = self.product_fields(current, precondition, &mut errors);
         }
+        let public = Audience::Public(ViewContext::default());
         // A public page lacks the values of disabled variants, which must keep their places.
         if let Some(product) = current.filter(|_| self.fields.contains_key("options"))
-            && input.fields.options == product.summary(Audience::Public).options
+            && input.fields.options == product.shown_to(public).summary().options
         {
             input.fields.options.clone_from(&product.fields.options);
         }

@@ -1,29 +1,25 @@
 //! Products in responses. Only the fields that are listed here leave the server, so a new field is private until someone adds it.
+//!
+//! Other crates can neither construct nor deserialize these types. They get them from [`Product::shown_to`](crate::Product::shown_to).
+
+mod indexed;
+mod shown;
 
 use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
+pub use self::indexed::{IndexedItem, ItemRecords};
+pub use self::shown::{Audience, ShownProduct, ShownVariant, StandaloneVariant, ViewContext};
 use crate::PriorPrices;
 use crate::model::{
-    Attributes, Component, Image, Money, OptionValues, Price, PriceRange, Product, ProductOption,
-    Sale, Status, Variant, arrange_options,
+    Attributes, Component, Image, Money, OptionValues, Price, PriceRange, ProductOption, Sale,
+    Status,
 };
-
-/// Number of images in an item of a list: one to show, and one for when the pointer is over it.
-pub const ITEM_IMAGES: usize = 2;
-
-/// The reader of a view.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Audience {
-    /// Gets neither private fields nor disabled variants. The caller must check [`Product::is_public`] itself.
-    Public,
-    /// Gets everything. This needs the scope `catalog:write`, and must never be cached.
-    Editor,
-}
 
 /// The fields that a product has both on its page and in a list.
 #[derive(Clone, Debug, Serialize, ToSchema)]
+#[non_exhaustive]
 pub struct ProductSummary {
     /// Id, a UUIDv7.
     pub id: Uuid,
@@ -57,6 +53,7 @@ pub struct ProductSummary {
 
 /// A product without its variants.
 #[derive(Clone, Debug, Serialize, ToSchema)]
+#[non_exhaustive]
 pub struct ProductDetails {
     /// The fields that lists have too.
     #[serde(flatten)]
@@ -79,6 +76,7 @@ pub struct ProductDetails {
 /// A product with its variants.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = Product)]
+#[non_exhaustive]
 pub struct ProductView {
     /// The product's own fields.
     #[serde(flatten)]
@@ -89,6 +87,7 @@ pub struct ProductView {
 
 /// A product in a list.
 #[derive(Clone, Debug, Serialize, ToSchema)]
+#[non_exhaustive]
 pub struct ProductItem {
     /// The product's own fields.
     #[serde(flatten)]
@@ -106,6 +105,7 @@ pub struct ProductItem {
 /// One thing that a shopper can buy.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = Variant)]
+#[non_exhaustive]
 pub struct VariantView {
     /// Id, a UUIDv7.
     pub id: Uuid,
@@ -176,127 +176,6 @@ impl VariantView {
         Self {
             lowest_prior_price: prices.complete(self.id),
             ..self
-        }
-    }
-}
-
-impl Audience {
-    /// Returns a private value if this audience may see it, and it is not empty.
-    fn private<T: Clone + Default + PartialEq>(self, value: &T) -> Option<T> {
-        (self == Self::Editor && *value != T::default()).then(|| value.clone())
-    }
-}
-
-impl Product {
-    /// Iterates over the variants that an audience gets.
-    pub fn variants_for(&self, audience: Audience) -> impl Iterator<Item = &Variant> {
-        let variants = self.variants.iter();
-        variants.filter(move |variant| audience == Audience::Editor || variant.fields.enabled)
-    }
-
-    /// Returns the fields that pages and lists share.
-    pub fn summary(&self, audience: Audience) -> ProductSummary {
-        let fields = &self.fields;
-        let variants = self.variants_for(audience);
-        ProductSummary {
-            id: self.id,
-            slug: fields.slug.clone(),
-            name: fields.name.clone(),
-            status: fields.status,
-            categories: fields.categories.clone(),
-            options: arrange_options(
-                &fields.options,
-                variants.map(|variant| &variant.fields.options),
-            ),
-            attributes: fields.attributes.clone(),
-            private_attributes: audience.private(&*fields.private_attributes),
-            version: self.revision.version,
-            created_at: self.created_at,
-            updated_at: self.revision.updated_at,
-        }
-    }
-
-    /// Returns everything but the variants.
-    pub fn details(&self, audience: Audience) -> ProductDetails {
-        let fields = &self.fields;
-        ProductDetails {
-            summary: self.summary(audience),
-            description: fields.description.clone(),
-            description_html: fields.description_html.clone(),
-            seo_title: fields.seo_title.clone(),
-            seo_description: fields.seo_description.clone(),
-            images: match audience {
-                Audience::Public => self.public_images().cloned().collect(),
-                Audience::Editor => self.images.clone(),
-            },
-        }
-    }
-
-    /// Returns the product with its variants.
-    pub fn view(&self, audience: Audience) -> ProductView {
-        let variants = self.variants_for(audience);
-        ProductView {
-            details: self.details(audience),
-            variants: variants.map(|variant| variant.view(audience)).collect(),
-        }
-    }
-
-    /// Returns the product as an item of a list. Lists are cached, so it never has private fields, and it has disabled variants only if
-    /// there are no others. Only editors get such a product.
-    pub fn item(&self) -> Option<ProductItem> {
-        let mut variants: Vec<_> = self.variants_for(Audience::Public).collect();
-        if variants.is_empty() {
-            variants.extend(&self.variants);
-        }
-        let first = *variants.first()?;
-        let amounts = variants.iter().map(|variant| variant.price.amount);
-        let lowest = amounts.clone().min()?;
-        Some(ProductItem {
-            summary: self.summary(Audience::Public),
-            images: first.pick_images(&self.ready_images(), ITEM_IMAGES),
-            variant_count: variants.len(),
-            variant: first.item(),
-            price_range: PriceRange::new(lowest, amounts.max()?, self.currency()),
-        })
-    }
-}
-
-impl Variant {
-    /// Returns the variant as an audience sees it. The caller must check that they may see it at all.
-    pub fn view(&self, audience: Audience) -> VariantView {
-        let fields = &self.fields;
-        VariantView {
-            id: self.id,
-            product_id: self.product_id,
-            sku: fields.sku.clone(),
-            options: fields.options.clone(),
-            position: fields.position.unwrap_or_default(),
-            enabled: fields.enabled,
-            description: Some(fields.description.clone()).filter(|text| !text.is_empty()),
-            regular_price: fields.regular_price,
-            sale: match audience {
-                Audience::Public => self.current_sale(),
-                Audience::Editor => fields.sale,
-            },
-            price: self.price.clone(),
-            lowest_prior_price: None,
-            cost: audience.private(&*fields.cost).flatten(),
-            barcode: fields.barcode.clone(),
-            weight_grams: fields.weight_grams,
-            track_stock: fields.track_stock,
-            components: audience.private(&fields.components),
-            image_ids: fields.image_ids.clone(),
-            attributes: fields.attributes.clone(),
-            private_attributes: audience.private(&*fields.private_attributes),
-            version: self.edited.version,
-        }
-    }
-
-    /// Returns the variant as lists and searches show it.
-    pub fn item(&self) -> VariantView {
-        VariantView {
-            description: None,
-            ..self.view(Audience::Public)
         }
     }
 }

@@ -5,7 +5,8 @@ use futures_util::stream::try_unfold;
 use futures_util::{Stream, TryStreamExt as _};
 use serde::Serialize;
 use stanchion_catalog::{
-    Audience, Catalog, CatalogError, Origin, Private, Product, ProductFields, Status, VariantFields,
+    Audience, Catalog, CatalogError, Origin, Private, Product, ProductFields, ProductView, Status,
+    VariantFields,
 };
 use stanchion_kernel::Uuid;
 
@@ -35,12 +36,11 @@ impl WritableProduct {
     ///
     /// It names every field, so that the compiler asks for a new one. An import with `--replace` would clear a field that the export lacks.
     fn new(product: &Product, audience: Audience) -> Self {
-        let details = product.details(audience);
+        let ProductView {
+            details, variants, ..
+        } = product.shown_to(audience).view();
         let summary = details.summary;
-        let views = product
-            .variants_for(audience)
-            .map(|variant| variant.view(audience));
-        let variants = views.map(|view| VariantFields {
+        let variants = variants.into_iter().map(|view| VariantFields {
             sku: view.sku,
             options: view.options,
             position: Some(view.position),
@@ -92,7 +92,7 @@ pub fn export(
         let mut lines = Vec::new();
         for product in &products {
             let _memory_takes_everything = if complete {
-                serde_json::to_writer(&mut lines, &product.view(audience))
+                serde_json::to_writer(&mut lines, &product.shown_to(audience).view())
             } else {
                 serde_json::to_writer(&mut lines, &WritableProduct::new(product, audience))
             };
@@ -111,7 +111,7 @@ pub fn export_pages(
     ids: &[Uuid],
 ) -> impl Stream<Item = Result<Vec<Product>, CatalogError>> + Send + use<> {
     let statuses: &[Status] = match audience {
-        Audience::Public => &[Status::Active],
+        Audience::Public(_) => &[Status::Active],
         Audience::Editor => &[],
     };
     let catalog = catalog.clone();

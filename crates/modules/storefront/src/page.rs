@@ -4,7 +4,8 @@ mod reads;
 
 use serde::Serialize;
 use stanchion_catalog::{
-    Audience, CategoryLink, PageContent, PriorPrices, Product, ProductDetails, Variant, VariantView,
+    Audience, CategoryLink, PageContent, PriorPrices, Product, ProductDetails, ShownProduct,
+    ShownVariant, VariantView, ViewContext,
 };
 use stanchion_shop::{Availability, Supply};
 use stanchion_stock::{StockRow, Units};
@@ -35,7 +36,7 @@ impl Reader {
 
     fn audience(self) -> Audience {
         match self {
-            Self::Shopper => Audience::Public,
+            Self::Shopper => Audience::Public(ViewContext::default()),
             Self::Editor | Self::EditorWithStock => Audience::Editor,
         }
     }
@@ -81,11 +82,12 @@ struct VariantStock {
 impl ProductPage {
     /// Builds a page. The caller must check that the reader may see the product at all.
     pub(crate) fn new(content: &PageContent, supply: &Supply, reader: Reader) -> Self {
-        let variants = PageVariant::list(&content.product, supply, &content.prior, reader);
+        let product = content.product.shown_to(reader.audience());
+        let variants = PageVariant::list(&product, supply, &content.prior, reader);
         let enabled = variants.iter().filter(|shown| shown.variant.enabled);
         let best = enabled.map(|shown| shown.availability).max();
         Self {
-            details: content.product.details(reader.audience()),
+            details: product.details(),
             availability: best.unwrap_or(Availability::SoldOut),
             breadcrumbs: content.breadcrumbs.clone(),
             variants,
@@ -96,22 +98,22 @@ impl ProductPage {
 impl PageVariant {
     /// Lists the variants that a reader gets. `supply` must contain the product's [`skus`].
     pub(crate) fn list(
-        product: &Product,
+        product: &ShownProduct<'_>,
         supply: &Supply,
         prior: &PriorPrices,
         reader: Reader,
     ) -> Vec<Self> {
-        let audience = reader.audience();
-        let show = |variant: &Variant| {
-            let sku = &variant.fields.sku;
+        let show = |shown: &ShownVariant<'_>| {
+            let variant = shown.view().with_prior_price(prior);
+            let sku = &variant.sku;
             Self {
-                variant: variant.view(audience).with_prior_price(prior),
-                availability: supply.announced(sku, variant.fields.track_stock),
+                availability: supply.announced(sku, variant.track_stock),
                 locations: (reader == Reader::EditorWithStock)
                     .then(|| VariantStock::list(supply.row(sku))),
+                variant,
             }
         };
-        product.variants_for(audience).map(show).collect()
+        product.variants().map(show).collect()
     }
 }
 

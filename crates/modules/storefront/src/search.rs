@@ -14,8 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use serde_json::value::RawValue;
-use stanchion_catalog::CatalogError;
+use stanchion_catalog::{CatalogError, ViewContext};
 use stanchion_guard::Class;
 use stanchion_search::{Analyzer, FilterValue, Hit, Query, Results, SearchError, Snapshot};
 use stanchion_shop::{SearchSection, Shop, ShopError};
@@ -103,11 +102,28 @@ pub(crate) struct Index {
 }
 
 impl Index {
-    /// Returns each hit as the JSON of a [`SearchItem`].
-    pub(crate) fn items(&self, hits: &[Hit]) -> Vec<Box<RawValue>> {
-        let hits = hits.iter();
-        hits.filter_map(|hit| SearchItem::json(hit, &self.currency))
-            .collect()
+    /// Builds the item of each hit. A damaged one fails them all, because a page without it would contradict its total.
+    pub(crate) fn items<'a>(
+        &self,
+        hits: &'a [Hit],
+        context: ViewContext,
+    ) -> Result<Vec<SearchItem<'a>>, ShopError> {
+        let mut items = Vec::with_capacity(hits.len());
+        for hit in hits {
+            let item = SearchItem::new(hit, &self.currency, context).map_err(|error| {
+                self.report_damage(&format!("product {} is unreadable: {error}", hit.id))
+            })?;
+            items.push(item);
+        }
+        Ok(items)
+    }
+
+    /// Asks the indexer for a new index, and returns the error for the caller.
+    fn report_damage(&self, error: &str) -> ShopError {
+        if !self.is_damaged.swap(true, Ordering::Relaxed) {
+            tracing::warn!(error, "a search index query failed");
+        }
+        ShopError::SearchUnavailable("the search index is damaged and will be rebuilt".to_owned())
     }
 }
 
@@ -295,11 +311,6 @@ impl Search {
             Ok(Err(error)) => error.to_string(),
             Err(panic) => panic.to_string(),
         };
-        if !index.is_damaged.swap(true, Ordering::Relaxed) {
-            tracing::warn!(error, "a search index query failed");
-        }
-        Err(ShopError::SearchUnavailable(
-            "the search index is damaged and will be rebuilt".to_owned(),
-        ))
+        Err(index.report_damage(&error))
     }
 }

@@ -1,6 +1,7 @@
 //! The start of the search index, and its recovery.
 
 use std::fs;
+use std::io::{Seek as _, SeekFrom, Write as _};
 
 use reqwest::Method;
 use serde_json::json;
@@ -116,6 +117,37 @@ async fn a_stored_index_learns_of_a_category_that_was_renamed_while_its_server_w
         .await;
     start(serve(path), ("lounge", 1), None).await.stop().await;
     start(serve(path), ("seating", 0), None).await.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn slow_a_damaged_item_fails_its_search_until_the_index_is_rebuilt() {
+    let directory = TempDir::new().expect("a directory");
+    let path = directory.path();
+    import(stanchion(path), &lines("Kettle", 3)).await;
+    let server = start(serve(path), ("kettle", 3), Some("missing")).await;
+    let before = server.json("/v1/search").await;
+
+    let store = fs::read_dir(path.join("stanchion-data/search/index-1"))
+        .expect("an index")
+        .flatten()
+        .map(|file| file.path())
+        .find(|file| file.extension() == Some("store".as_ref()))
+        .expect("a file with the items");
+    let name = br#""Kettle""#;
+    let at = fs::read(&store)
+        .expect("the items")
+        .windows(name.len())
+        .position(|bytes| bytes == name)
+        .expect("a name");
+    // The server has mapped the file, so it sees this change at once.
+    let mut file = fs::File::options().write(true).open(store).expect("a file");
+    file.seek(SeekFrom::Start(at as u64)).expect("a position");
+    file.write_all(b"?").expect("a write");
+
+    server.wait_for_status("/v1/search", 503).await;
+    server.logs("a search index query failed").await;
+    server.wait_for_status("/v1/search", 200).await;
+    assert_eq!(server.json("/v1/search").await, before);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -221,7 +221,10 @@ pub(super) async fn pages_of_large_products_end_early(subject: Subject) {
         let mut skus = Vec::new();
         loop {
             let page = subject.page(&query).await;
-            let views = page.items.iter().map(|item| item.view(Audience::Editor));
+            let views = page
+                .items
+                .iter()
+                .map(|item| item.shown_to(Audience::Editor).view());
             let bytes = json!(views.collect::<Vec<_>>()).to_string().len();
             assert!(bytes < MAX_LIST_BYTES + 300_000, "{bytes} bytes, {sort:?}");
             assert!(!page.items.is_empty(), "no page is empty, {sort:?}");

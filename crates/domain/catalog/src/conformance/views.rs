@@ -154,7 +154,7 @@ pub(super) async fn views_change_neither_versions_nor_the_feed(subject: Subject)
     let read = subject.catalog.product(created.id).await;
     let read = read.expect("read").expect("a product");
     assert_eq!(read.revision, created.revision);
-    let view = |product: &Product| json!(product.view(Audience::Editor));
+    let view = |product: &Product| json!(product.shown_to(Audience::Editor).view());
     assert_eq!(view(&read), view(&created));
     // Announced after all earlier changes.
     subject.add("TENT", "Tent").await;

@@ -80,7 +80,7 @@ fn pointers<T>(result: Result<T, CatalogError>) -> String {
 
 /// The product as an editor reads it.
 fn read(product: &Product) -> Value {
-    json!(product.view(Audience::Editor))
+    json!(product.shown_to(Audience::Editor).view())
 }
 
 fn skus(product: &Product) -> Vec<&str> {

@@ -1,4 +1,4 @@
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
@@ -12,8 +12,8 @@ use super::limits::{
     MAX_PRODUCT_CATEGORIES, MAX_SEO_DESCRIPTION,
 };
 use super::{
-    Attributes, FieldError, Image, ImageState, Private, ProductOption, Variant, check_line,
-    check_text, html, is_slug, reject,
+    Attributes, FieldError, Image, Private, ProductOption, Variant, check_line, check_text, html,
+    is_slug, reject,
 };
 
 /// What an importer remembers about the source of a product or a variant, such as its id in the old shop. Clients never see it.
@@ -171,31 +171,6 @@ impl Product {
     pub fn variant_with_sku(&self, sku: &str) -> Option<&Variant> {
         let mut variants = self.variants.iter();
         variants.find(|variant| variant.fields.sku == sku)
-    }
-
-    /// Iterates over the images that shoppers may see: all but those that show only disabled variants.
-    pub fn public_images(&self) -> impl Iterator<Item = &Image> {
-        let shown_by = |enabled: bool| -> HashSet<Uuid> {
-            let variants = self.variants.iter().map(|variant| &variant.fields);
-            variants
-                .filter(|fields| fields.enabled == enabled)
-                .flat_map(|fields| fields.image_ids.iter().copied())
-                .collect()
-        };
-        let mut hidden = shown_by(false);
-        if !hidden.is_empty() {
-            hidden = &hidden - &shown_by(true);
-        }
-        let images = self.images.iter();
-        images.filter(move |image| !hidden.contains(&image.id))
-    }
-
-    /// Lists the public images that are ready. A listing starts from these, see [`Variant::pick_images`].
-    pub fn ready_images(&self) -> Vec<&Image> {
-        let images = self.public_images();
-        images
-            .filter(|image| image.state == ImageState::Ready)
-            .collect()
     }
 
     /// Returns the fields for a link to this product.

@@ -150,14 +150,6 @@ impl Variant {
         self.fields.sale.filter(|_| self.price.compare_at.is_some())
     }
 
-    /// Picks up to `count` of a product's [ready images](crate::Product::ready_images), starting with those that show this variant.
-    pub fn pick_images(&self, ready: &[&Image], count: usize) -> Vec<Image> {
-        let is_own = |image: &&Image| self.fields.image_ids.contains(&image.id);
-        let own = ready.iter().copied().filter(is_own);
-        let others = ready.iter().copied().filter(|image| !is_own(image));
-        own.chain(others).take(count).cloned().collect()
-    }
-
     pub(super) fn has_private_parts(&self) -> bool {
         let fields = &self.fields;
         !fields.enabled

@@ -6,7 +6,7 @@ SELECT {variant}, p.slug AS product_slug, p.name AS product_name, p.status AS pr
         SELECT json_group_array(lower(hex(i.id))) --? !postgres
         FROM stanchion_catalog.images AS i WHERE i.product_id = v.product_id
     ) END AS product_image_ids,
-    -- The rules of `Variant::pick_images` and `Product::public_images`. Ids are matched as text, so that an unreadable list fails nothing.
+    -- The rules of `pick_images` and `images` in `view/shown.rs`. Ids are matched as text, so that an unreadable list fails nothing.
     ( --? image
         SELECT CAST({image} AS text) FROM stanchion_catalog.images AS i WHERE i.id = coalesce( --? image
             (SELECT own.id FROM stanchion_catalog.images AS own --? image

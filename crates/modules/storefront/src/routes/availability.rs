@@ -6,8 +6,8 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
-    CatalogError, FoundVariant, Image, Money, OptionValues, PartialPriorPrice, Price,
-    PricedVariants, ProductLink, normalize_sku,
+    Audience, CatalogError, FoundVariant, Image, Money, OptionValues, PartialPriorPrice, Price,
+    PricedVariants, ProductLink, ViewContext, normalize_sku,
 };
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_shop::access::can_read;
@@ -183,7 +183,11 @@ pub(crate) async fn get_availability(
                 Availability::Backorder => supply.restock_expected_at(&found.variant.fields, now),
                 _ => None,
             };
+            let shown = found.shown_to(Audience::Public(ViewContext::default()));
             Offer {
+                price: shown.variant.price(),
+                product: shown.product,
+                image: shown.image,
                 availability,
                 restock_expected_at,
                 can_order: quantity
@@ -191,12 +195,9 @@ pub(crate) async fn get_availability(
                 components: readable.map(|(component, _)| component.clone()).collect(),
                 sku: found.variant.fields.sku,
                 variant_id: found.variant.id,
-                product: found.product,
                 options: found.variant.fields.options,
-                price: found.variant.price,
                 lowest_prior_price: prior.complete(found.variant.id),
                 partial_prior_price: prior.partial(found.variant.id),
-                image: found.image,
             }
         });
     let list = OfferList {

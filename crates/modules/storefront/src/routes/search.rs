@@ -9,8 +9,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
-use serde_json::value::RawValue;
-use stanchion_catalog::{Category, CategoryLink, PriceRange, Status};
+use stanchion_catalog::{Category, CategoryLink, PriceRange, Status, ViewContext};
 use stanchion_search::FilterValue;
 use stanchion_shop::UnmatchedFilter;
 use stanchion_shop::access::can_read_inactive;
@@ -31,14 +30,12 @@ use crate::{Freshness, Source, Storefront, json};
 #[derive(Serialize, ToSchema)]
 pub(crate) struct SearchPage<'a> {
     /// Products in order.
-    #[schema(value_type = Vec<SearchItem>)]
-    items: Vec<Box<RawValue>>,
+    items: Vec<SearchItem<'a>>,
     /// Number of items on all pages.
     total: usize,
     /// Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
     /// description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
-    #[schema(value_type = Vec<SearchItem>)]
-    similar: Vec<Box<RawValue>>,
+    similar: Vec<SearchItem<'a>>,
     /// The requested category, for the heading of its page. It is missing if the request has several, or if it is not public.
     #[serde(skip_serializing_if = "Option::is_none")]
     category: Option<SearchedCategory<'a>>,
@@ -195,7 +192,7 @@ pub(crate) async fn search_products(
     if let Some(text) = shoppers_text {
         search.count_miss(&text, &found.results);
     }
-    let page = page(&found, &categories, &filters);
+    let page = page(&found, &categories, &filters, ViewContext::default())?;
     let response = request.respond_uncached(&storefront, json(&page).map_err(to_problem)?);
     Ok(match found.lag {
         Some(age) => with_status(response, Source::Stale(age)),
@@ -216,7 +213,8 @@ fn page<'a>(
     found: &'a Found,
     categories: &BTreeSet<String>,
     filters: &SentFilters,
-) -> SearchPage<'a> {
+    context: ViewContext,
+) -> Result<SearchPage<'a>, Problem> {
     let Found { index, results, .. } = found;
     let link = |category: &Category| CategoryLink {
         key: category.key.clone(),
@@ -267,10 +265,10 @@ fn page<'a>(
         }
     });
     let corrected = results.corrected.iter();
-    SearchPage {
-        items: index.items(&results.hits),
+    Ok(SearchPage {
+        items: index.items(&results.hits, context)?,
         total: results.total,
-        similar: index.items(&results.similar),
+        similar: index.items(&results.similar, context)?,
         category,
         unmatched_filters: filters.unmatched(&results.unmatched),
         facets: facets.collect(),
@@ -282,5 +280,5 @@ fn page<'a>(
             .collect(),
         dropped_words: &results.dropped,
         next_cursor: found.next_cursor.clone(),
-    }
+    })
 }

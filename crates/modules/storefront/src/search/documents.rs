@@ -1,17 +1,9 @@
-//! Products as documents of the index.
-//!
-//! The index stores each item of a search as JSON, so that a search only has to copy it. The product's part is stored once, each variant's
-//! part separately, and a search adds the fields that depend on its filters:
-//!
-//! ```text
-//! {"id":…,"variant_count":3,    "images":[…],"variant":{…},    "price_range":{…},"availability":"low"}
-//! ```
+//! Products as documents of the index, and hits as items of a response.
 
 use serde::Serialize;
-use serde_json::value::RawValue;
 use stanchion_catalog::{
-    Attributes, Audience, ITEM_IMAGES, Image, PriceRange, PriorPrices, Product, ProductItem,
-    ProductSummary, Scalar, Status, Variant, VariantView, sort_key,
+    Attributes, Audience, IndexedItem, ItemRecords, PriorPrices, Product, ProductItem, Scalar,
+    Status, Variant, ViewContext, sort_key,
 };
 use stanchion_search::{Attribute, Hit, SearchError, Writer};
 use stanchion_shop::Availability;
@@ -29,50 +21,25 @@ pub(crate) const DISABLED: &str = "disabled";
 
 /// A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants.
 #[derive(Serialize, ToSchema)]
-pub(crate) struct SearchItem {
-    // The index has the other fields as JSON already.
+pub(crate) struct SearchItem<'a> {
     #[serde(flatten)]
     #[schema(value_type = ProductItem)]
-    item: MatchesPart,
+    item: IndexedItem<'a>,
     /// Best availability among the matching variants.
     availability: Availability,
 }
 
-#[derive(Serialize)]
-struct ProductPart {
-    #[serde(flatten)]
-    summary: ProductSummary,
-    variant_count: usize,
-}
-
-#[derive(Serialize)]
-struct VariantPart {
-    images: Vec<Image>,
-    variant: VariantView,
-}
-
-#[derive(Serialize)]
-struct MatchesPart {
-    price_range: PriceRange,
-}
-
-/// Writes the fields of an object without its braces, followed by a comma.
-fn json_fields(part: &impl Serialize) -> String {
-    let object = serde_json::to_string(part).unwrap_or_default();
-    let fields = object.get(1..object.len().saturating_sub(1));
-    [fields.unwrap_or_default(), ","].concat()
-}
-
-impl SearchItem {
-    /// Returns the JSON of a hit.
-    pub(super) fn json(hit: &Hit, currency: &str) -> Option<Box<RawValue>> {
-        let price_range = PriceRange::new(hit.prices.min, hit.prices.max, currency);
-        let rest = Self {
-            item: MatchesPart { price_range },
+impl<'a> SearchItem<'a> {
+    pub(super) fn new(
+        hit: &'a Hit,
+        currency: &str,
+        context: ViewContext,
+    ) -> serde_json::Result<Self> {
+        let prices = hit.prices.min..=hit.prices.max;
+        Ok(Self {
+            item: IndexedItem::new(&hit.item, prices, currency, context)?,
             availability: LEVELS[usize::from(hit.availability).min(LEVELS.len() - 1)],
-        };
-        let rest = serde_json::to_string(&rest).ok()?;
-        RawValue::from_string(["{", &*hit.item, &rest[1..]].concat()).ok()
+        })
     }
 }
 
@@ -83,25 +50,22 @@ pub(super) fn add(
     prior: &PriorPrices,
 ) -> Result<(), SearchError> {
     for product in products {
-        writer.add(&to_indexed(product, prior))?;
+        let records = ItemRecords::new(product, prior).map_err(std::io::Error::from)?;
+        writer.add(&to_indexed(product, records))?;
     }
     Ok(())
 }
 
-fn to_indexed(product: &Product, prior: &PriorPrices) -> stanchion_search::Product {
+fn to_indexed(product: &Product, records: ItemRecords) -> stanchion_search::Product {
     let fields = &product.fields;
-    let images = product.ready_images();
-    let part = ProductPart {
-        summary: product.summary(Audience::Public),
-        variant_count: match product.variants_for(Audience::Public).count() {
-            // Only editors find such a product.
-            0 => product.variants.len(),
-            enabled => enabled,
-        },
-    };
-    let variants = product.variants.iter();
-    let variants =
-        variants.map(|variant| to_indexed_variant(variant, fields.status, &images, prior));
+    let images = product
+        .shown_to(Audience::Public(ViewContext::default()))
+        .ready_images();
+    let variants = product
+        .variants
+        .iter()
+        .zip(records.variants)
+        .map(|(variant, record)| to_indexed_variant(variant, fields.status, record));
     stanchion_search::Product {
         id: product.id,
         slug: fields.slug.clone(),
@@ -111,7 +75,7 @@ fn to_indexed(product: &Product, prior: &PriorPrices) -> stanchion_search::Produ
         categories: fields.categories.clone(),
         attributes: values(&fields.attributes).collect(),
         has_image: !images.is_empty(),
-        item: json_fields(&part),
+        item: records.product,
         variants: variants.collect(),
     }
 }
@@ -119,8 +83,7 @@ fn to_indexed(product: &Product, prior: &PriorPrices) -> stanchion_search::Produ
 fn to_indexed_variant(
     variant: &Variant,
     status: Status,
-    images: &[&Image],
-    prior: &PriorPrices,
+    record: String,
 ) -> stanchion_search::Variant {
     let fields = &variant.fields;
     let options = fields.options.iter().map(|(name, value)| Attribute {
@@ -141,10 +104,7 @@ fn to_indexed_variant(
         is_on_sale: variant.price.compare_at.is_some(),
         status: status.to_owned(),
         is_always_available: !fields.track_stock && fields.components.is_empty(),
-        item: json_fields(&VariantPart {
-            images: variant.pick_images(images, ITEM_IMAGES),
-            variant: variant.item().with_prior_price(prior),
-        }),
+        item: record,
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde_json::{Value, json};
-use stanchion_catalog::{Attributes, Audience, Product, Variant};
+use stanchion_catalog::{Attributes, Audience, Product, ShownVariant, VariantView};
 use stanchion_kernel::Timestamp;
 
 use super::cells;
@@ -58,27 +58,27 @@ impl SheetColumns {
 
     /// Adds columns for the options and attributes of a product.
     pub fn add(&mut self, product: &Product) {
-        let audience = self.audience;
+        let shown = product.shown_to(self.audience);
+        let summary = shown.summary();
         let mut columns = BTreeSet::new();
-        let mut add = |prefix: &str, public: &Attributes, private: &Attributes| {
+        let mut add = |prefix: &str, public: &Attributes, private: Option<Attributes>| {
             for (name, _) in public.iter() {
                 columns.insert(format!("{prefix}attribute:{name}"));
             }
-            for (name, _) in private.iter().filter(|_| audience == Audience::Editor) {
+            for (name, _) in private.unwrap_or_default().iter() {
                 columns.insert(format!("{prefix}private:{name}"));
             }
         };
-        add(
-            "",
-            &product.fields.attributes,
-            &product.fields.private_attributes,
-        );
-        let mut options = BTreeSet::new();
-        for Variant { fields, .. } in product.variants_for(audience) {
-            add("variant_", &fields.attributes, &fields.private_attributes);
-            options.extend(fields.options.keys());
+        add("", &summary.attributes, summary.private_attributes);
+        for variant in shown.variants().map(ShownVariant::view) {
+            add("variant_", &variant.attributes, variant.private_attributes);
         }
-        columns.extend(options.into_iter().map(|name| format!("option:{name}")));
+        columns.extend(
+            summary
+                .options
+                .iter()
+                .map(|option| format!("option:{}", option.name)),
+        );
         for column in columns {
             if self.counts.len() < MAX_NAMES || self.counts.contains_key(&column) {
                 *self.counts.entry(column).or_default() += 1;
@@ -106,10 +106,10 @@ impl SheetColumns {
     ) -> impl Iterator<Item = Bytes> + Send {
         let audience = self.audience;
         let variants = products.into_iter().flat_map(move |product| {
-            let details = Arc::new(json!(product.details(audience)));
-            let variants = product.variants.into_iter();
-            variants
-                .filter(move |variant| audience == Audience::Editor || variant.fields.enabled)
+            let view = product.shown_to(audience).view();
+            let details = Arc::new(json!(view.details));
+            view.variants
+                .into_iter()
                 .map(move |variant| (Arc::clone(&details), variant))
         });
         let mut rows = variants.map(move |(product, variant)| self.row(&product, &variant, &stock));
@@ -125,8 +125,7 @@ impl SheetColumns {
     }
 
     /// The column `quantity` stays empty, so that an import sets only the quantities that the merchant has entered.
-    fn row(&self, product: &Value, variant: &Variant, stock: &SheetStock) -> Vec<u8> {
-        let view = variant.view(self.audience);
+    fn row(&self, product: &Value, view: &VariantView, stock: &SheetStock) -> Vec<u8> {
         let document = json!(view);
         let currency = &view.price.currency;
         let amount = |amount: Option<i64>| amount.map(|units| cells::write_amount(units, currency));

@@ -30,7 +30,7 @@ pub(crate) fn permitted(
 pub(super) fn document(shop: &Shop, product: &Product) -> Result<(HeaderMap, Bytes), ShopError> {
     written(
         shop,
-        &product.view(Audience::Editor),
+        &product.shown_to(Audience::Editor).view(),
         None,
         product.revision,
     )

@@ -120,6 +120,6 @@ async fn save(
 
 fn respond(merchant: &Merchant, product: &Product, id: Uuid) -> Result<Response, Problem> {
     let variant = product.variant(id).ok_or(ProblemKind::NOT_FOUND)?;
-    let view = variant.view(Audience::Editor);
+    let view = variant.shown_to(Audience::Editor).view();
     Ok(written(&merchant.shop, &view, Some(id), variant.edited)?.into_response())
 }

@@ -7,7 +7,8 @@ use bytes::Bytes;
 use futures_util::TryFutureExt as _;
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
-    Audience, Catalog, CatalogError, ListQuery, Product, ProductItem, Sort, Status,
+    Audience, Catalog, CatalogError, ListQuery, Product, ProductItem, ShownVariant, Sort, Status,
+    ViewContext,
 };
 use stanchion_guard::{Class, Switch};
 use stanchion_kernel::Uuid;
@@ -196,10 +197,17 @@ async fn read_page(shop: Shop, query: ListQuery, reader: Reader) -> Result<Bytes
         let skus = page.items.iter().flat_map(skus).collect();
         Some(Supply::read(catalog, shop.stock(), skus).await?)
     };
+    // Lists are cached, so even an editor gets public items.
+    let public = Audience::Public(ViewContext::default());
     let mut shown = Vec::new();
     for product in &page.items {
         if reader == Reader::Shopper {
-            shown.extend(product.variants_for(Audience::Public).next());
+            let first = product
+                .shown_to(public)
+                .variants()
+                .next()
+                .map(ShownVariant::id);
+            shown.extend(first.and_then(|id| product.variant(id)));
         } else {
             shown.extend(&product.variants);
         }
@@ -207,11 +215,12 @@ async fn read_page(shop: Shop, query: ListQuery, reader: Reader) -> Result<Bytes
     let prior = catalog.prior_prices(shown).await?;
     let unmatched_filters = unmatched_filters(catalog, query, &page.items).await?;
     let show = |product: &Product| {
-        let mut item = product.item()?;
+        let mut item = product.shown_to(public).item()?;
         item.variant = item.variant.with_prior_price(&prior);
         let variants = supply.as_ref().map(|supply| {
-            item.summary = product.summary(Audience::Editor);
-            PageVariant::list(product, supply, &prior, reader)
+            let product = product.shown_to(Audience::Editor);
+            item.summary = product.summary();
+            PageVariant::list(&product, supply, &prior, reader)
         });
         Some(ListedProduct { item, variants })
     };

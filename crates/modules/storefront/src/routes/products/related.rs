@@ -3,8 +3,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
-use serde_json::value::RawValue;
-use stanchion_catalog::Status;
+use stanchion_catalog::{Status, ViewContext};
 use stanchion_kernel::Uuid;
 use stanchion_search::{Query, Sort};
 use stanchion_shop::access::can_read_inactive;
@@ -17,7 +16,7 @@ use utoipa::ToSchema;
 
 use super::get::load;
 use crate::routes::caching::CacheHeaders;
-use crate::search::{Latest, SearchItem};
+use crate::search::{Found, Latest, SearchItem};
 use crate::{Freshness, Storefront, json};
 
 const DEFAULT_LIMIT: u32 = 8;
@@ -25,10 +24,9 @@ const MAX_LIMIT: u32 = 24;
 
 /// Products to recommend.
 #[derive(Serialize, ToSchema)]
-pub(crate) struct RelatedProducts {
+pub(crate) struct RelatedProducts<'a> {
     /// Other active products in the main category: the featured ones, and then the newest.
-    #[schema(value_type = Vec<SearchItem>)]
-    items: Vec<Box<RawValue>>,
+    items: Vec<SearchItem<'a>>,
 }
 
 /// List related products
@@ -40,7 +38,7 @@ pub(crate) struct RelatedProducts {
         ("limit" = Option<u32>, Query, description = "Maximum number of products; default 8", minimum = 1, maximum = 24),
     ),
     responses(
-        (status = 200, description = "Related products", body = RelatedProducts, headers(
+        (status = 200, description = "Related products", body = RelatedProducts<'static>, headers(
             ("ETag" = String, description = "Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed"),
             ("Cache-Control" = String, description = "Caching rules"),
         )),
@@ -62,10 +60,15 @@ pub(crate) async fn list_related_products(
         .value
         .filter(|page| page.is_public || can_read_inactive(&caller))
         .ok_or(ProblemKind::NOT_FOUND)?;
-    let items = match page.main_category.clone() {
+    let related = match page.main_category.clone() {
         Some(category) => find(&storefront, &caller, page.id, category, limit).await,
-        None => Vec::new(),
+        None => None,
     };
+    let context = ViewContext::default();
+    let items = related
+        .as_ref()
+        .and_then(|found| found.index.items(&found.results.hits, context).ok())
+        .unwrap_or_default();
     let body = json(&RelatedProducts { items }).map_err(to_problem)?;
     Ok(request.respond_uncached(&storefront, body))
 }
@@ -84,14 +87,14 @@ fn parse_limit(parameters: Parameters) -> Result<usize, Problem> {
     }
 }
 
-/// Finds the products of a category other than `id`; none if the search fails.
+/// Finds the products of a category other than `id`; `None` if the search fails.
 async fn find(
     storefront: &Storefront,
     caller: &Caller,
     id: Uuid,
     category: String,
     limit: usize,
-) -> Vec<Box<RawValue>> {
+) -> Option<Found> {
     let query = Query {
         categories: [category].into(),
         ignores_category_rules: true,
@@ -103,11 +106,8 @@ async fn find(
     let search = storefront
         .search
         .search(caller, Latest::Optional, query, None);
-    let Ok(found) = search.await else {
-        return Vec::new();
-    };
-    let mut hits = found.results.hits;
-    hits.retain(|hit| hit.id != id);
-    hits.truncate(limit);
-    found.index.items(&hits)
+    let mut found = search.await.ok()?;
+    found.results.hits.retain(|hit| hit.id != id);
+    found.results.hits.truncate(limit);
+    Some(found)
 }

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
-use stanchion_catalog::{Audience, FoundVariant, Image, ProductLink, VariantView};
+use stanchion_catalog::{Audience, FoundVariant, Image, ProductLink, VariantView, ViewContext};
 use stanchion_shop::access::{can_read, can_read_inactive};
 use stanchion_shop::problems::to_problem;
 use stanchion_web::auth::Caller;
@@ -30,16 +30,17 @@ pub struct VariantItem {
 }
 
 impl VariantItem {
-    pub(super) fn new(found: FoundVariant, caller: &Caller) -> Self {
+    pub(super) fn new(found: &FoundVariant, caller: &Caller) -> Self {
         let audience = if can_read_inactive(caller) {
             Audience::Editor
         } else {
-            Audience::Public
+            Audience::Public(ViewContext::default())
         };
+        let shown = found.shown_to(audience);
         Self {
-            variant: found.variant.view(audience),
-            product: found.product,
-            image: found.image,
+            variant: shown.variant.view(),
+            product: shown.product,
+            image: shown.image,
         }
     }
 }
@@ -78,7 +79,7 @@ pub(crate) async fn get_variant(
         product.map_err(to_problem)?;
     }
     let edited = found.variant.edited;
-    let body = json(&VariantItem::new(found, &caller)).map_err(to_problem)?;
+    let body = json(&VariantItem::new(&found, &caller)).map_err(to_problem)?;
     let tag = etag_of(&storefront.shop, Some(id), edited, body_hash(&body));
     Ok(request.respond(&storefront, tag, body))
 }

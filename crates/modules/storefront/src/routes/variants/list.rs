@@ -73,7 +73,7 @@ pub(crate) async fn list_variants(
     let items = page.items.into_iter();
     let list = VariantList {
         items: items
-            .map(|found| VariantItem::new(found, &caller))
+            .map(|found| VariantItem::new(&found, &caller))
             .collect(),
         next_cursor: page.next_cursor,
     };
