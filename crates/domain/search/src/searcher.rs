@@ -273,12 +273,15 @@ impl Snapshot {
         relevance: impl Fn(Doc<'_>) -> i64,
     ) -> Vec<(Key<&'a str>, Doc<'a>)> {
         let is_ascending = matches!(query.sort, Sort::Name | Sort::Price);
+        let is_by_name = matches!(query.sort, Sort::Name | Sort::NameDescending);
         let order = |one: &Key<&str>, other: &Key<&str>| {
-            if is_ascending {
+            // Comparing even empty names calls `memcmp`, which would take much of a listing's time.
+            let order = if is_by_name {
                 one.cmp(other)
             } else {
-                other.cmp(one)
-            }
+                (one.number, one.id).cmp(&(other.number, other.id))
+            };
+            if is_ascending { order } else { order.reverse() }
         };
         let after = query
             .after

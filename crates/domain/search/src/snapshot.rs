@@ -355,6 +355,9 @@ impl Snapshot {
             .iter()
             .flat_map(|segment| segment.columns.product_ends.as_slice());
         for (docs, ends) in docs.as_slice().iter().zip(ends) {
+            if *docs == 0 && !carry {
+                continue;
+            }
             let sum;
             (sum, carry) = (docs & !ends).carrying_add(!ends, carry);
             count += ((sum | docs) & ends).count_ones() as usize;
