@@ -281,25 +281,33 @@ class Operations(Transport):
             ),
         )
 
-    def list_categories(self, **options: Unpack[RequestOptions]) -> types.CategoryList:
+    def list_categories(self, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.CategoryList:
         """List categories, sorted by key (`GET /v1/categories`).
 
-        Callers without `catalog:write` see only categories that contain an active product, directly or in a descendant, and only
-        active products in `featured`."""
-        return cast("types.CategoryList", self._send(Route("GET", "/v1/categories", "safe", "json"), options))
+        Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and
+        only active products in `featured`."""
+        return cast("types.CategoryList", self._send(Route("GET", "/v1/categories", "safe", "json", query={"details": details}), options))
 
-    def get_category(self, key: str, **options: Unpack[RequestOptions]) -> types.Category:
+    def get_category(self, key: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.Category:
         """Get a category (`GET /v1/categories/{key}`).
 
         You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront
         should list the categories instead."""
-        return cast("types.Category", self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json"), options))
+        return cast(
+            "types.Category",
+            self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json", query={"details": details}), options),
+        )
 
-    def put_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
+    def put_category(
+        self, key: str, body: types.CategoryInput, *, details: bool | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Category:
         """Create or update a category (`PUT /v1/categories/{key}`).
 
         Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing."""
-        return cast("types.Category", self._send(Route("PUT", f"/v1/categories/{segment(key)}", "never", "json", body=body), options))
+        return cast(
+            "types.Category",
+            self._send(Route("PUT", f"/v1/categories/{segment(key)}", "never", "json", body=body, query={"details": details}), options),
+        )
 
     def delete_category(self, key: str, **options: Unpack[RequestOptions]) -> None:
         """Delete an empty category (`DELETE /v1/categories/{key}`).
@@ -307,11 +315,17 @@ class Operations(Transport):
         It must have no subcategory, and no product may have it in its `categories`."""
         return cast("None", self._send(Route("DELETE", f"/v1/categories/{segment(key)}", "never", "json"), options))
 
-    def update_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
+    def update_category(
+        self, key: str, body: types.CategoryInput, *, details: bool | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Category:
         """Update some fields of a category (`PATCH /v1/categories/{key}`).
 
-        The body is a JSON Merge Patch (RFC 7396). A new `parent` moves the category with its descendants, and changes no product."""
-        return cast("types.Category", self._send(Route("PATCH", f"/v1/categories/{segment(key)}", "never", "json", body=body), options))
+        The body is a JSON Merge Patch (RFC 7396), except that `rule` is replaced as a whole. A new `parent` moves the category with
+        its descendants, and changes no product."""
+        return cast(
+            "types.Category",
+            self._send(Route("PATCH", f"/v1/categories/{segment(key)}", "never", "json", body=body, query={"details": details}), options),
+        )
 
     def list_changes(
         self,
@@ -1486,6 +1500,10 @@ class Operations(Transport):
         limit: int | None = None,
         offset: int | None = None,
         cursor: str | None = None,
+        on_sale: bool | None = None,
+        attribute_min: list[str] | Set[str] | None = None,
+        attribute_max: list[str] | Set[str] | None = None,
+        rule: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.SearchPage:
         """Search the catalog (`GET /v1/search`).
@@ -1519,6 +1537,10 @@ class Operations(Transport):
                         "limit": limit,
                         "offset": offset,
                         "cursor": cursor,
+                        "on_sale": on_sale,
+                        "attribute_min": attribute_min,
+                        "attribute_max": attribute_max,
+                        "rule": rule,
                     },
                 ),
                 options,
@@ -1543,6 +1565,10 @@ class Operations(Transport):
         limit: int | None = None,
         offset: int | None = None,
         cursor: str | None = None,
+        on_sale: bool | None = None,
+        attribute_min: list[str] | Set[str] | None = None,
+        attribute_max: list[str] | Set[str] | None = None,
+        rule: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> Iterator[types.SearchItem]:
         """Iterate over the items of all pages of `search_products`."""
@@ -1563,6 +1589,10 @@ class Operations(Transport):
                 limit=limit,
                 offset=offset,
                 cursor=cursor,
+                on_sale=on_sale,
+                attribute_min=attribute_min,
+                attribute_max=attribute_max,
+                rule=rule,
                 **options,
             )
             yield from page["items"]
@@ -2320,25 +2350,37 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
-    async def list_categories(self, **options: Unpack[RequestOptions]) -> types.CategoryList:
+    async def list_categories(self, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.CategoryList:
         """List categories, sorted by key (`GET /v1/categories`).
 
-        Callers without `catalog:write` see only categories that contain an active product, directly or in a descendant, and only
-        active products in `featured`."""
-        return cast("types.CategoryList", await self._send(Route("GET", "/v1/categories", "safe", "json"), options))
+        Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and
+        only active products in `featured`."""
+        return cast(
+            "types.CategoryList", await self._send(Route("GET", "/v1/categories", "safe", "json", query={"details": details}), options)
+        )
 
-    async def get_category(self, key: str, **options: Unpack[RequestOptions]) -> types.Category:
+    async def get_category(self, key: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.Category:
         """Get a category (`GET /v1/categories/{key}`).
 
         You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront
         should list the categories instead."""
-        return cast("types.Category", await self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json"), options))
+        return cast(
+            "types.Category",
+            await self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json", query={"details": details}), options),
+        )
 
-    async def put_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
+    async def put_category(
+        self, key: str, body: types.CategoryInput, *, details: bool | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Category:
         """Create or update a category (`PUT /v1/categories/{key}`).
 
         Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing."""
-        return cast("types.Category", await self._send(Route("PUT", f"/v1/categories/{segment(key)}", "never", "json", body=body), options))
+        return cast(
+            "types.Category",
+            await self._send(
+                Route("PUT", f"/v1/categories/{segment(key)}", "never", "json", body=body, query={"details": details}), options
+            ),
+        )
 
     async def delete_category(self, key: str, **options: Unpack[RequestOptions]) -> None:
         """Delete an empty category (`DELETE /v1/categories/{key}`).
@@ -2346,12 +2388,18 @@ class AsyncOperations(AsyncTransport):
         It must have no subcategory, and no product may have it in its `categories`."""
         return cast("None", await self._send(Route("DELETE", f"/v1/categories/{segment(key)}", "never", "json"), options))
 
-    async def update_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
+    async def update_category(
+        self, key: str, body: types.CategoryInput, *, details: bool | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Category:
         """Update some fields of a category (`PATCH /v1/categories/{key}`).
 
-        The body is a JSON Merge Patch (RFC 7396). A new `parent` moves the category with its descendants, and changes no product."""
+        The body is a JSON Merge Patch (RFC 7396), except that `rule` is replaced as a whole. A new `parent` moves the category with
+        its descendants, and changes no product."""
         return cast(
-            "types.Category", await self._send(Route("PATCH", f"/v1/categories/{segment(key)}", "never", "json", body=body), options)
+            "types.Category",
+            await self._send(
+                Route("PATCH", f"/v1/categories/{segment(key)}", "never", "json", body=body, query={"details": details}), options
+            ),
         )
 
     async def list_changes(
@@ -3564,6 +3612,10 @@ class AsyncOperations(AsyncTransport):
         limit: int | None = None,
         offset: int | None = None,
         cursor: str | None = None,
+        on_sale: bool | None = None,
+        attribute_min: list[str] | Set[str] | None = None,
+        attribute_max: list[str] | Set[str] | None = None,
+        rule: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.SearchPage:
         """Search the catalog (`GET /v1/search`).
@@ -3597,6 +3649,10 @@ class AsyncOperations(AsyncTransport):
                         "limit": limit,
                         "offset": offset,
                         "cursor": cursor,
+                        "on_sale": on_sale,
+                        "attribute_min": attribute_min,
+                        "attribute_max": attribute_max,
+                        "rule": rule,
                     },
                 ),
                 options,
@@ -3621,6 +3677,10 @@ class AsyncOperations(AsyncTransport):
         limit: int | None = None,
         offset: int | None = None,
         cursor: str | None = None,
+        on_sale: bool | None = None,
+        attribute_min: list[str] | Set[str] | None = None,
+        attribute_max: list[str] | Set[str] | None = None,
+        rule: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> AsyncIterator[types.SearchItem]:
         """Iterate over the items of all pages of `search_products`."""
@@ -3641,6 +3701,10 @@ class AsyncOperations(AsyncTransport):
                 limit=limit,
                 offset=offset,
                 cursor=cursor,
+                on_sale=on_sale,
+                attribute_min=attribute_min,
+                attribute_max=attribute_max,
+                rule=rule,
                 **options,
             )
             for item in page["items"]:

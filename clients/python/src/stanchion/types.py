@@ -304,101 +304,6 @@ The kinds of changes in the history.
 """
 
 
-class Category(TypedDict):
-    """
-    A node in the category tree. It is created automatically when a product first uses it.
-    """
-
-    key: str
-    """
-    Key by which products and filters refer to the category. It never changes.
-    """
-    name: str
-    """
-    Name for menus and headings.
-    """
-    slug: str
-    """
-    Unique name for URLs.
-    """
-    parent: NotRequired[str | None]
-    """
-    Key of the parent; `null` at the top level.
-    """
-    position: int
-    """
-    Order among the categories with the same parent, lowest first.
-    """
-    description: str
-    """
-    Description.
-    """
-    seo_title: NotRequired[str | None]
-    """
-    Title of the category's page for search engines.
-    """
-    seo_description: NotRequired[str | None]
-    """
-    Summary of the category's page for search engines.
-    """
-    in_menu: bool
-    """
-    Whether a storefront should show the category in its menu. It has no effect on lists and filters.
-    """
-    featured: NotRequired[list[str]]
-    """
-    Ids of the products that `sort=featured` puts first, in order.
-    """
-    created_at: str
-    """
-    Time of creation.
-    """
-
-
-class CategoryInput(TypedDict):
-    """
-    Fields of a category that clients set.
-    """
-
-    name: NotRequired[str | None]
-    """
-    Name for menus and headings, 1 to 200 characters. The default is the last part of the key.
-    """
-    slug: NotRequired[str | None]
-    """
-    Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The default is derived from the key.
-    The category's last 20 slugs keep working until another category takes them.
-    """
-    parent: NotRequired[str | None]
-    """
-    Key of the parent, or `null` for the top level. The default is the key without its last part.
-    """
-    position: NotRequired[int | None]
-    """
-    Order among the categories with the same parent, 0 (the default) to 1,000,000.
-    """
-    description: NotRequired[str | None]
-    """
-    Description: at most 10,000 characters.
-    """
-    seo_title: NotRequired[str | None]
-    """
-    Title of the category's page for search engines: 1 to 200 characters.
-    """
-    seo_description: NotRequired[str | None]
-    """
-    Summary of the category's page for search engines: 1 to 1,000 characters.
-    """
-    in_menu: NotRequired[bool | None]
-    """
-    Whether a storefront should show the category in its menu. The default is `true`.
-    """
-    featured: NotRequired[list[str] | None]
-    """
-    Ids of up to 500 products that a listing shows first, in this order.
-    """
-
-
 class CategoryLink(TypedDict):
     """
     The fields needed to link to a category.
@@ -418,15 +323,13 @@ class CategoryLink(TypedDict):
     """
 
 
-class CategoryList(TypedDict):
-    """
-    List of categories.
-    """
+CategoryRuleAll: TypeAlias = list[str]
 
-    items: list[Category]
-    """
-    Categories by key, at most 10,000.
-    """
+
+CategoryRuleAny: TypeAlias = list[str]
+
+
+CategoryRuleNone: TypeAlias = list[str]
 
 
 CauseKind: TypeAlias = Literal[
@@ -4024,6 +3927,28 @@ class CatalogChange(ChangeSubject):
     """
 
 
+class CategoryRule(TypedDict):
+    """
+    Adds products to a category when it is searched. It has 1 to 16 conditions in total, and a single variant must satisfy all three lists.
+
+    A condition is a search filter without URL encoding, such as `attribute=tags:linen`. It can use `attribute`, `attribute_min`,
+    `attribute_max`, `category`, `has_image`, `in_stock`, `on_sale`, `price_min` and `price_max`.
+    """
+
+    all: NotRequired[CategoryRuleAll]
+    """
+    Conditions that must all be met.
+    """
+    any: NotRequired[CategoryRuleAny]
+    """
+    Conditions of which at least one must be met, unless the list is empty.
+    """
+    none: NotRequired[CategoryRuleNone]
+    """
+    Conditions that must not be met.
+    """
+
+
 Change: TypeAlias = (
     ProductFeedChange
     | StockFeedChange
@@ -4334,6 +4259,14 @@ class Facet(TypedDict):
     truncated: bool
     """
     Whether there are more than 100 values.
+    """
+    min: NotRequired[float]
+    """
+    The lowest number, if most of the values are numbers. Like `max`, it also covers the values beyond the first 100.
+    """
+    max: NotRequired[float]
+    """
+    The highest number, if most of the values are numbers.
     """
 
 
@@ -5437,6 +5370,7 @@ class SearchPage(TypedDict):
     unmatched_filters: list[UnmatchedFilter]
     """
     Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
+    Also each `attribute_min` and `attribute_max` whose attribute has no numbers, and such conditions in `rule`.
     """
     facets: list[Facet]
     """
@@ -6160,6 +6094,117 @@ class ActionPreview(TypedDict):
     warnings: list[ActionWarning]
     """
     Changes that are valid, but often a mistake.
+    """
+
+
+class Category(TypedDict):
+    """
+    A node in the category tree. It is created automatically when a product first uses it.
+    """
+
+    key: str
+    """
+    Key by which products and filters refer to the category. It never changes.
+    """
+    name: str
+    """
+    Name for menus and headings.
+    """
+    slug: str
+    """
+    Unique name for URLs.
+    """
+    parent: NotRequired[str | None]
+    """
+    Key of the parent; `null` at the top level.
+    """
+    position: int
+    """
+    Order among the categories with the same parent, lowest first.
+    """
+    description: str
+    """
+    Description.
+    """
+    seo_title: NotRequired[str | None]
+    """
+    Title of the category's page for search engines.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Summary of the category's page for search engines.
+    """
+    in_menu: bool
+    """
+    Whether a storefront should show the category in its menu. It has no effect on lists and filters.
+    """
+    featured: NotRequired[list[str]]
+    """
+    Ids of the products that `sort=featured` puts first, in order.
+    """
+    rule: NotRequired[CategoryRule]
+    """
+    The rule that adds products to it, if it has one. Only with `details=true`.
+    """
+    created_at: str
+    """
+    Time of creation.
+    """
+
+
+class CategoryInput(TypedDict):
+    """
+    Fields of a category that clients set.
+    """
+
+    name: NotRequired[str | None]
+    """
+    Name for menus and headings, 1 to 200 characters. The default is the last part of the key.
+    """
+    slug: NotRequired[str | None]
+    """
+    Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The default is derived from the key.
+    The category's last 20 slugs keep working until another category takes them.
+    """
+    parent: NotRequired[str | None]
+    """
+    Key of the parent, or `null` for the top level. The default is the key without its last part.
+    """
+    position: NotRequired[int | None]
+    """
+    Order among the categories with the same parent, 0 (the default) to 1,000,000.
+    """
+    description: NotRequired[str | None]
+    """
+    Description: at most 10,000 characters.
+    """
+    seo_title: NotRequired[str | None]
+    """
+    Title of the category's page for search engines: 1 to 200 characters.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Summary of the category's page for search engines: 1 to 1,000 characters.
+    """
+    in_menu: NotRequired[bool | None]
+    """
+    Whether a storefront should show the category in its menu. The default is `true`.
+    """
+    featured: NotRequired[list[str] | None]
+    """
+    Ids of up to 500 products that a listing shows first, in this order.
+    """
+    rule: NotRequired[CategoryRule | None]
+
+
+class CategoryList(TypedDict):
+    """
+    List of categories.
+    """
+
+    items: list[Category]
+    """
+    Categories by key, at most 10,000.
     """
 
 

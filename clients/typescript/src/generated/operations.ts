@@ -234,11 +234,11 @@ export class Operations extends Transport {
   /**
    * List categories, sorted by key (`GET /v1/categories`).
    *
-   * Callers without `catalog:write` see only categories that contain an active product, directly or in a descendant, and only active
-   * products in `featured`.
+   * Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and only
+   * active products in `featured`.
    */
-  listCategories(options?: RequestOptions): Promise<schema.CategoryList> {
-    return this.send({ method: "GET", path: `/v1/categories`, retry: "safe", returns: "json" }, options);
+  listCategories(options?: RequestOptions & Query<"list_categories">): Promise<schema.CategoryList> {
+    return this.send({ method: "GET", path: `/v1/categories`, retry: "safe", returns: "json", options: ["details"] }, options);
   }
 
   /**
@@ -247,8 +247,11 @@ export class Operations extends Transport {
    * You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront should
    * list the categories instead.
    */
-  getCategory(key: string, options?: RequestOptions): Promise<schema.Category> {
-    return this.send({ method: "GET", path: `/v1/categories/${segment(key)}`, retry: "safe", returns: "json" }, options);
+  getCategory(key: string, options?: RequestOptions & Query<"get_category">): Promise<schema.Category> {
+    return this.send(
+      { method: "GET", path: `/v1/categories/${segment(key)}`, retry: "safe", returns: "json", options: ["details"] },
+      options,
+    );
   }
 
   /**
@@ -256,8 +259,11 @@ export class Operations extends Transport {
    *
    * Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing.
    */
-  putCategory(key: string, body: schema.CategoryInput, options?: RequestOptions): Promise<schema.Category> {
-    return this.send({ method: "PUT", path: `/v1/categories/${segment(key)}`, retry: "never", returns: "json", body }, options);
+  putCategory(key: string, body: schema.CategoryInput, options?: RequestOptions & Query<"put_category">): Promise<schema.Category> {
+    return this.send(
+      { method: "PUT", path: `/v1/categories/${segment(key)}`, retry: "never", returns: "json", body, options: ["details"] },
+      options,
+    );
   }
 
   /**
@@ -272,10 +278,14 @@ export class Operations extends Transport {
   /**
    * Update some fields of a category (`PATCH /v1/categories/{key}`).
    *
-   * The body is a JSON Merge Patch (RFC 7396). A new `parent` moves the category with its descendants, and changes no product.
+   * The body is a JSON Merge Patch (RFC 7396), except that `rule` is replaced as a whole. A new `parent` moves the category with its
+   * descendants, and changes no product.
    */
-  updateCategory(key: string, body: schema.CategoryInput, options?: RequestOptions): Promise<schema.Category> {
-    return this.send({ method: "PATCH", path: `/v1/categories/${segment(key)}`, retry: "never", returns: "json", body }, options);
+  updateCategory(key: string, body: schema.CategoryInput, options?: RequestOptions & Query<"update_category">): Promise<schema.Category> {
+    return this.send(
+      { method: "PATCH", path: `/v1/categories/${segment(key)}`, retry: "never", returns: "json", body, options: ["details"] },
+      options,
+    );
   }
 
   /**
@@ -1370,6 +1380,10 @@ export class Operations extends Transport {
           "limit",
           "offset",
           "cursor",
+          "on_sale",
+          "attribute_min",
+          "attribute_max",
+          "rule",
         ],
       },
       options,

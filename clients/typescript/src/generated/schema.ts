@@ -343,8 +343,8 @@ export interface paths {
         };
         /**
          * List categories, sorted by key
-         * @description Callers without `catalog:write` see only categories that contain an active product, directly or in a descendant, and only active
-         *     products in `featured`.
+         * @description Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and only
+         *     active products in `featured`.
          */
         get: operations["list_categories"];
         put?: never;
@@ -383,7 +383,8 @@ export interface paths {
         head?: never;
         /**
          * Update some fields of a category
-         * @description The body is a JSON Merge Patch (RFC 7396). A new `parent` moves the category with its descendants, and changes no product.
+         * @description The body is a JSON Merge Patch (RFC 7396), except that `rule` is replaced as a whole. A new `parent` moves the category with its
+         *     descendants, and changes no product.
          */
         patch: operations["update_category"];
         trace?: never;
@@ -2826,6 +2827,8 @@ export interface components {
             in_menu: boolean;
             /** @description Ids of the products that `sort=featured` puts first, in order. */
             featured?: string[];
+            /** @description The rule that adds products to it, if it has one. Only with `details=true`. */
+            rule?: components["schemas"]["CategoryRule"];
             /**
              * Format: date-time
              * @description Time of creation.
@@ -2881,6 +2884,8 @@ export interface components {
              * @default null
              */
             featured?: string[] | null;
+            /** @default null */
+            rule?: components["schemas"]["CategoryRule"] | null;
         };
         /** @description The fields needed to link to a category. */
         CategoryLink: {
@@ -2896,6 +2901,28 @@ export interface components {
             /** @description Categories by key, at most 10,000. */
             items: components["schemas"]["Category"][];
         };
+        /**
+         * @description Adds products to a category when it is searched. It has 1 to 16 conditions in total, and a single variant must satisfy all three lists.
+         *
+         *     A condition is a search filter without URL encoding, such as `attribute=tags:linen`. It can use `attribute`, `attribute_min`,
+         *     `attribute_max`, `category`, `has_image`, `in_stock`, `on_sale`, `price_min` and `price_max`.
+         */
+        CategoryRule: {
+            /** @description Conditions that must all be met. */
+            all?: components["schemas"]["CategoryRuleAll"];
+            /** @description Conditions of which at least one must be met, unless the list is empty. */
+            any?: components["schemas"]["CategoryRuleAny"];
+            /** @description Conditions that must not be met. */
+            none?: components["schemas"]["CategoryRuleNone"];
+        };
+        /**
+         * @example [
+         *       "on_sale=true"
+         *     ]
+         */
+        CategoryRuleAll: string[];
+        CategoryRuleAny: string[];
+        CategoryRuleNone: string[];
         /**
          * @description Kind of a finding. Those from `traffic-drop` to `repeated-calls` only say what was observed. The others name a measured cause.
          * @enum {string}
@@ -3519,6 +3546,16 @@ export interface components {
             values: components["schemas"]["FacetValue"][];
             /** @description Whether there are more than 100 values. */
             truncated: boolean;
+            /**
+             * Format: double
+             * @description The lowest number, if most of the values are numbers. Like `max`, it also covers the values beyond the first 100.
+             */
+            min?: number;
+            /**
+             * Format: double
+             * @description The highest number, if most of the values are numbers.
+             */
+            max?: number;
         };
         /** @description A value of a facet. */
         FacetValue: {
@@ -6189,7 +6226,10 @@ export interface components {
              */
             similar: components["schemas"]["SearchItem"][];
             category?: components["schemas"]["SearchedCategory"] | null;
-            /** @description Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters. */
+            /**
+             * @description Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
+             *     Also each `attribute_min` and `attribute_max` whose attribute has no numbers, and such conditions in `rule`.
+             */
             unmatched_filters: components["schemas"]["UnmatchedFilter"][];
             /** @description The requested facets. One for an attribute that no match has is empty. */
             facets: components["schemas"]["Facet"][];
@@ -7539,6 +7579,10 @@ export type Category = components['schemas']['Category'];
 export type CategoryInput = components['schemas']['CategoryInput'];
 export type CategoryLink = components['schemas']['CategoryLink'];
 export type CategoryList = components['schemas']['CategoryList'];
+export type CategoryRule = components['schemas']['CategoryRule'];
+export type CategoryRuleAll = components['schemas']['CategoryRuleAll'];
+export type CategoryRuleAny = components['schemas']['CategoryRuleAny'];
+export type CategoryRuleNone = components['schemas']['CategoryRuleNone'];
 export type CauseKind = components['schemas']['CauseKind'];
 export type Change = components['schemas']['Change'];
 export type ChangeKind = components['schemas']['ChangeKind'];
@@ -9475,7 +9519,10 @@ export interface operations {
     };
     list_categories: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Whether to add `rule` to a category that has one. Requires `catalog:write` */
+                details?: boolean;
+            };
             header?: never;
             path?: never;
             cookie?: never;
@@ -9573,7 +9620,10 @@ export interface operations {
     };
     get_category: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Whether to add `rule` to a category that has one. Requires `catalog:write` */
+                details?: boolean;
+            };
             header?: never;
             path: {
                 /** @description Key of the category, with `%2F` for a slash */
@@ -9677,7 +9727,10 @@ export interface operations {
     };
     put_category: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Whether to add `rule` to a category that has one. Requires `catalog:write` */
+                details?: boolean;
+            };
             header?: never;
             path: {
                 /** @description Key of the category, with `%2F` for a slash */
@@ -9937,7 +9990,10 @@ export interface operations {
     };
     update_category: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Whether to add `rule` to a category that has one. Requires `catalog:write` */
+                details?: boolean;
+            };
             header?: never;
             path: {
                 /** @description Key of the category, with `%2F` for a slash */
@@ -20258,7 +20314,7 @@ export interface operations {
             query?: {
                 /** @description Search text. Typos are corrected, and words are dropped if no product contains all of them */
                 q?: string;
-                /** @description Up to 20 category keys or slugs, combined with OR. Each includes its descendants */
+                /** @description Up to 20 category keys or slugs, combined with OR. Each includes its descendants, and the products that its own rule adds */
                 category?: string[];
                 /** @description Up to 100 current slugs, combined with OR */
                 slug?: string[];
@@ -20286,6 +20342,14 @@ export interface operations {
                 offset?: number;
                 /** @description `next_cursor` of the previous page; requires the same text, filters and order */
                 cursor?: string;
+                /** @description With `true`, only variants whose sale is in effect. With `false`, only those at their regular price */
+                on_sale?: boolean;
+                /** @description Inclusive lower bounds of attributes or options, each as `NAME:NUMBER`, such as `width:80.5`. They count toward the 8 names of `attribute` */
+                attribute_min?: string[];
+                /** @description Inclusive upper bounds, like `attribute_min` */
+                attribute_max?: string[];
+                /** @description A category's `rule` as JSON, to preview the products that it would add. Requires `catalog:write` */
+                rule?: string;
             };
             header?: never;
             path?: never;
