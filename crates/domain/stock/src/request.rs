@@ -31,7 +31,8 @@ pub struct Reserve {
     pub ttl: Option<Duration>,
     /// A name by which the reservation can be found, with 1 to [`MAX_REFERENCE`] characters. It need not be unique.
     pub reference: Option<String>,
-    /// Whether the cart may take the [safety stock](StockRow::safety_stock), for example at a till, where the customer has the unit in hand.
+    /// Whether the cart may take the [safety stock](crate::StockRow::safety_stock), for example at a till, where the customer has the
+    /// unit in hand.
     pub use_safety_stock: bool,
     /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,
@@ -212,13 +213,13 @@ pub struct Configure {
     pub backorder_limit: Option<i64>,
     /// Whether the limit returns to 0, as if it had never been set. `backorder_limit` overrides it.
     pub resets_backorder_limit: bool,
-    /// The SKU's own [safety stock](StockRow::safety_stock), 0 to [`MAX_ON_HAND`].
+    /// The SKU's own [safety stock](crate::StockRow::safety_stock), 0 to [`MAX_ON_HAND`].
     pub safety_stock: Option<i64>,
     /// Whether the SKU follows the default safety stock again. `safety_stock` overrides it.
     pub resets_safety_stock: bool,
-    /// See [`StockRow::preorder`].
+    /// See [`StockRow::preorder`](crate::StockRow::preorder).
     pub preorder: Option<bool>,
-    /// See [`StockRow::restock_expected_at`].
+    /// See [`StockRow::restock_expected_at`](crate::StockRow::restock_expected_at).
     pub restock_expected_at: Option<Timestamp>,
     /// Whether to remove that date. `restock_expected_at` overrides it.
     pub resets_restock_expected_at: bool,
