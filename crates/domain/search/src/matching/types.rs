@@ -16,7 +16,7 @@ const NAMES_PER_HEAD: usize = 4;
 const ENOUGH_HEADS: usize = 3;
 /// Number of names with a word as their head from which its marketing tags are ignored without further evidence.
 const MANY_HEADS: usize = 5;
-/// With fewer heads, a word that is a tag on more products than this for each head is taken for a property, such as `waterproof`.
+/// With fewer heads, a word that ends a tag of more products than this for each head is taken for a property, such as `waterproof`.
 const MAX_TAGGED_PER_HEAD: usize = 10;
 
 /// Finds the documents that have a word as their head, if it names a type.
@@ -50,49 +50,71 @@ impl Matches {
     /// Ignores the type word's marketing tags if the names leave little doubt that it is a type. A top with the tag `jeans and a nice top`
     /// is then only similar to `jeans`. This comes before words are dropped, or a pink top would be the only match for `pink jeans`.
     pub(super) fn decide_on_tags(&mut self, index: &Snapshot) -> Result<(), SearchError> {
-        let Some(at) = self.plan.type_word else {
+        let Some(at) = self.plan.type_word.or(self.possible_types.first().copied()) else {
             return Ok(());
         };
         let word = &self.words[at];
-        let heads = index.count_products(&self.heads);
-        let is_modifier = index.analyzer.language().is_modifier(&word.wanted.text);
-        if heads < 2 || is_modifier || self.may_name_another_type(index, at)? {
+        let language = index.analyzer.language();
+        if language.is_modifier(&word.wanted.text) || language.ends_claim(&word.wanted.text) {
             return Ok(());
         }
         let trusted = word.find_trusted(index)?;
-        if heads < MANY_HEADS {
-            let tagged =
-                index.count_products(word.up_to(Tier::Label)) - index.count_products(&trusted);
-            let is_mostly_head = 2 * heads >= index.count_products(word.up_to(Tier::Name));
-            let may_be_property = !is_mostly_head || tagged > MAX_TAGGED_PER_HEAD * heads;
-            // A category such as "Jeans" settles it.
-            if may_be_property
-                && word
-                    .find_label_heads(index, FIELDS.trusted_labels)?
-                    .is_disjoint(&self.heads)
-            {
+        let mut tagged = word.up_to(Tier::Label).clone();
+        tagged.difference_with(&trusted);
+        if self.plan.type_word.is_none() && tagged.is_clear() {
+            return Ok(());
+        }
+
+        // Grammar takes "Mila Jeans Wide Leg" for a leg, but its category "Jeans" confirms the other word.
+        let confirmed =
+            &word.find_label_heads(index, FIELDS.trusted_labels)? & word.up_to(Tier::Name);
+        let of_type = &confirmed | &self.heads;
+        let products = index.count_products(&of_type);
+        if products < 2 || self.may_mean_other_products(index, at, &of_type)? {
+            return Ok(());
+        }
+        if products < MANY_HEADS && confirmed.is_clear() {
+            tagged.intersect_with(&word.find_label_heads(index, FIELDS.head)?);
+            if index.count_products(&tagged) > MAX_TAGGED_PER_HEAD * products {
                 return Ok(());
             }
+        }
+
+        if self.plan.type_word.is_none() {
+            self.plan.type_word = Some(at);
+            self.heads = word.find_heads(index)?;
         }
         self.plan.ignores_tags_for = Some(at);
         self.words[at].ignore_tags(index, trusted)
     }
 
-    /// Whether the type word `at` may be a part of another type's name, which only tags have. Selling dresses and body wash is no reason
-    /// to hide the products that are tagged `dress shoes` or `face wash`.
-    fn may_name_another_type(&self, index: &Snapshot, at: usize) -> Result<bool, SearchError> {
+    /// Whether the text may mean products that only a tag connects with the type word `at`. Selling jeans is no reason to hide the
+    /// "501 Original" from a search for `501 jeans`, and neither is selling body wash a reason to hide what is tagged `face wash`.
+    fn may_mean_other_products(
+        &self,
+        index: &Snapshot,
+        at: usize,
+        of_type: &Docs,
+    ) -> Result<bool, SearchError> {
         let complete = self.with_kept_words(index, Scope::Labels);
-        if !complete.is_disjoint(&self.heads) {
+        if !complete.is_disjoint(of_type) {
             return Ok(false);
         }
         let language = index.analyzer.language();
+        let names_a_match = |(other, word): (usize, &Word)| {
+            other != at
+                && !language.is_modifier(&word.wanted.text)
+                && !complete.is_disjoint(word.up_to(Tier::Name))
+        };
+        if self.words.iter().enumerate().any(names_a_match) {
+            return Ok(true);
+        }
         let mut likelier = self.possible_types.iter().take_while(|other| **other != at);
         if likelier.any(|other| !language.is_modifier(&self.words[*other].wanted.text)) {
             return Ok(true);
         }
         let with_neighbor = index.with_any(FIELDS.labels, &self.words[at].wanted.joined)?;
-        Ok(!with_neighbor.is_disjoint(self.words[at].docs())
-            && with_neighbor.is_disjoint(&self.heads))
+        Ok(!with_neighbor.is_disjoint(self.words[at].docs()) && with_neighbor.is_disjoint(of_type))
     }
 
     /// Whether no product of the type has any other word of the text. The shop may then have another name for what the shopper wants: an

@@ -168,6 +168,12 @@ impl Language {
         }
     }
 
+    /// Whether a folded word ends a claim that looks like a type of product, as in "Gluten Free" and "Limited Edition".
+    pub(crate) fn ends_claim(self, word: &str) -> bool {
+        self == Self::ENGLISH
+            && ["collection", "edition", "free", "friendly", "skin"].contains(&word)
+    }
+
     /// Whether a folded word says nothing about a product by itself.
     pub(crate) fn is_stop_word(self, word: &str) -> bool {
         self.prepositions().contains(&word) || self.articles_and_conjunctions().contains(&word)

@@ -697,3 +697,66 @@ fn a_sign_at_the_end_of_a_word_names_another_product() {
         ["Galaxy S24"]
     );
 }
+
+#[test]
+fn a_category_confirms_a_type_in_the_middle_of_names() {
+    let index = shop(
+        "en",
+        &[
+            "Mila Jeans Mid Wash | Jeans",
+            "Kai Jeans Wide Leg | Jeans",
+            "Top | Tops | | | jeans and a nice top",
+        ],
+    );
+    assert_eq!(
+        sorted(&index, "jeans"),
+        ["Kai Jeans Wide Leg", "Mila Jeans Mid Wash"]
+    );
+}
+
+#[test]
+fn two_products_of_a_type_outweigh_many_that_go_with_it() {
+    let lines = [
+        &["Slim Jeans", "Dining Table", "Table Lamp", "Table Runner"].repeat(2)[..],
+        &["Top | | | | jeans and a nice top"; 31],
+        &["Bar Chair | Dining | | | | Furniture/Chairs/Table & Bar Stools"],
+    ];
+    let index = shop("en", &lines.concat());
+    assert_eq!(search(&index, "jeans"), ["Slim Jeans"; 2]);
+    assert_eq!(
+        similar(&index.search(&query("table")).unwrap()),
+        ["Bar Chair"]
+    );
+}
+
+#[test]
+fn a_tag_completes_the_name_that_a_shopper_asks_for() {
+    let index = shop(
+        "en",
+        &[
+            "Slim Jeans",
+            "Wide Jeans",
+            "501 Original | | | | jeans",
+            "Slim Pink Top | | | | jeans",
+        ],
+    );
+    assert_eq!(search(&index, "501 jeans"), ["501 Original"]);
+    assert_eq!(search(&index, "slim jeans"), ["Slim Jeans"]);
+    assert_eq!(
+        sorted(&index, "pink jeans"),
+        ["-pink", "Slim Jeans", "Wide Jeans"]
+    );
+}
+
+#[test]
+fn a_claim_of_two_words_keeps_its_tags() {
+    let index = shop(
+        "en",
+        &[
+            "Oat Bread Gluten Free",
+            "Pasta - Gluten Free",
+            "Rice | | | | gluten free",
+        ],
+    );
+    assert_eq!(search(&index, "gluten free").len(), 3);
+}
