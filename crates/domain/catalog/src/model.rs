@@ -9,6 +9,7 @@ pub mod html;
 mod image;
 mod inbox;
 pub mod limits;
+mod market;
 mod options;
 pub(crate) mod price;
 mod product;
@@ -27,6 +28,10 @@ pub use image::{
     Original, Rendition, StoredImage,
 };
 pub use inbox::{InboxFile, InboxOrigin, InboxPlace};
+pub use market::{
+    Market, MarketEntries, MarketEntry, MarketFields, MarketPrice, MarketStatus, Rate, Rounding,
+    ShopPrice,
+};
 pub use options::{OptionValues, ProductOption, arrange_options};
 pub use price::{LAST_TIME, Money, Price, PriceRange, Sale, amount_at};
 pub use product::{Origin, Product, ProductFields, ProductLink, Revision, Status};

@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 use super::{FieldError, currency, reject};
 
 /// Largest amount in minor units. The sum of a few thousand prices still fits into 64 bits.
-const MAX_AMOUNT: i64 = 1_000_000_000_000_000;
+pub(crate) const MAX_AMOUNT: i64 = 1_000_000_000_000_000;
 /// The end of the year 2199. A backup of PostgreSQL would round much later times.
 pub const LAST_TIME: Timestamp = Timestamp::from_micros(7_258_118_399_999_999);
 
@@ -91,9 +91,12 @@ impl PriceRange {
 impl Sale {
     /// Whether the sale lowers the price at this time. The column `price_amount` of the migrations has the same rule.
     pub fn is_in_effect(&self, regular_price: i64, now: Timestamp) -> bool {
-        self.price < regular_price
-            && self.starts_at.is_none_or(|start| start <= now)
-            && self.ends_at.is_none_or(|end| now < end)
+        self.price < regular_price && self.is_within_dates(now)
+    }
+
+    /// Whether the sale has started and has not ended.
+    pub fn is_within_dates(&self, now: Timestamp) -> bool {
+        self.starts_at.is_none_or(|start| start <= now) && self.ends_at.is_none_or(|end| now < end)
     }
 
     /// Returns the next time at which the sale changes the price. The column `price_changes_at` of the migrations has the same rule.
