@@ -15,6 +15,8 @@ pub enum Scope {
     CatalogRead,
     /// Change the catalog, and read drafts and archived products.
     CatalogWrite,
+    /// Read the prices of all private markets.
+    MarketsRead,
     /// Read stock levels and reservations.
     StockRead,
     /// Change stock levels, and create, confirm, fulfill and release reservations.
@@ -52,9 +54,10 @@ pub struct UnknownScope(pub String);
 
 impl Scope {
     /// All scopes.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::CatalogRead,
         Self::CatalogWrite,
+        Self::MarketsRead,
         Self::StockRead,
         Self::StockWrite,
         Self::JobsRead,
@@ -76,6 +79,7 @@ impl Scope {
         match self {
             Self::CatalogRead => "catalog:read",
             Self::CatalogWrite => "catalog:write",
+            Self::MarketsRead => "markets:read",
             Self::StockRead => "stock:read",
             Self::StockWrite => "stock:write",
             Self::JobsRead => "jobs:read",
@@ -121,7 +125,8 @@ impl PartialSchema for Scope {
 
 impl ToSchema for Scope {}
 
-/// Set of scopes. Writing includes reading, `jobs:admin` includes `jobs:read`, and `telemetry:peer` includes `telemetry:write`.
+/// Set of scopes. Writing includes reading, `catalog:write` also `markets:read`, `jobs:admin` includes `jobs:read`, and
+/// `telemetry:peer` includes `telemetry:write`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ScopeSet(u32);
 
@@ -142,7 +147,7 @@ impl ScopeSet {
     /// Checks whether the set includes `scope`.
     pub const fn allows(self, scope: Scope) -> bool {
         let implied = match scope {
-            Scope::CatalogRead => bit(Scope::CatalogWrite),
+            Scope::CatalogRead | Scope::MarketsRead => bit(Scope::CatalogWrite),
             Scope::StockRead => bit(Scope::StockWrite),
             Scope::JobsRead => bit(Scope::JobsAdmin),
             Scope::TelemetryWrite => bit(Scope::TelemetryPeer),
@@ -187,7 +192,10 @@ mod tests {
             .into_iter()
             .filter(|scope| writer.allows(*scope))
             .collect();
-        assert_eq!(allowed, [Scope::CatalogRead, Scope::CatalogWrite]);
+        assert_eq!(
+            allowed,
+            [Scope::CatalogRead, Scope::CatalogWrite, Scope::MarketsRead]
+        );
         assert!(!ScopeSet::default().allows(Scope::CatalogRead));
         assert!(
             Scope::ALL

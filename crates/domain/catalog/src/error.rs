@@ -4,7 +4,7 @@ use stanchion_store::StoreError;
 use stanchion_store::postgres::PgError;
 
 use crate::Unreadable;
-use crate::model::FieldError;
+use crate::model::{FieldError, Rate};
 
 /// Errors of the catalog. A write that fails changes nothing.
 #[derive(Debug, thiserror::Error)]
@@ -22,6 +22,22 @@ pub enum CatalogError {
     /// The caller has not read the present synonyms.
     #[error("the synonyms have changed since you read them; read them again and repeat your edit")]
     SynonymsChanged,
+    /// The caller has not read the present version of a market.
+    #[error(
+        "the market has changed since you read it, or does not exist; read it again and repeat your edit"
+    )]
+    MarketChanged,
+    /// The caller would change a market that it meant to create.
+    #[error("the market exists: to change it, send its `ETag` in `If-Match`")]
+    MarketExists,
+    /// A live market would lose its rate, or get one that looks like a typo.
+    #[error(
+        "the market's rate is {rate}: to remove it or change it by more than 20 %, add `force=true`"
+    )]
+    RateChangeTooLarge {
+        /// The present rate.
+        rate: Rate,
+    },
     /// Another variant has the same SKU.
     #[error("another variant has the SKU `{sku}`")]
     SkuTaken {
@@ -47,8 +63,10 @@ pub enum CatalogError {
     /// The product would have more than [`MAX_VARIANTS`](crate::limits::MAX_VARIANTS) variants.
     #[error("a product can have at most {} variants", crate::limits::MAX_VARIANTS)]
     TooManyVariants,
-    /// The shop has products, so its currency cannot change.
-    #[error("the shop has products in {currency}, so its currency cannot change")]
+    /// The shop has products or markets, so its currency cannot change.
+    #[error(
+        "the shop has products or markets that depend on {currency}, so its currency cannot change"
+    )]
     CurrencyInUse {
         /// The shop's currency.
         currency: String,

@@ -39,6 +39,16 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "category_rules",
             sql: include_str!("../migrations/sqlite/0007_category_rules.sql"),
         },
+        Migration {
+            version: 8,
+            name: "markets",
+            sql: include_str!("../migrations/sqlite/0008_markets.sql"),
+        },
+        Migration {
+            version: 9,
+            name: "market_sales",
+            sql: include_str!("../migrations/sqlite/0009_market_sales.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -75,6 +85,16 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 7,
             name: "category_rules",
             sql: include_str!("../migrations/postgres/0007_category_rules.sql"),
+        },
+        Migration {
+            version: 8,
+            name: "markets",
+            sql: include_str!("../migrations/postgres/0008_markets.sql"),
+        },
+        Migration {
+            version: 9,
+            name: "market_sales",
+            sql: include_str!("../migrations/postgres/0009_market_sales.sql"),
         },
     ],
 };

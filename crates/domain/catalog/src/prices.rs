@@ -28,6 +28,8 @@ pub(crate) static FIRST_CURRENCY: Statement = statement(
     "shop_set_currency",
     "INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, $1) ON CONFLICT DO NOTHING",
 );
+pub(crate) const LOCK_SHOP: &str = "SELECT currency FROM stanchion_catalog.shop WHERE id = 1
+    FOR UPDATE --? postgres";
 const SET_CURRENCY: &str = "INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, $1)
     ON CONFLICT (id) DO UPDATE SET currency = excluded.currency";
 pub(crate) static USED_CURRENCY: Statement = statement(
@@ -54,11 +56,18 @@ impl Catalog {
     /// Sets the shop's currency.
     ///
     /// # Errors
-    /// [`CatalogError::Invalid`] for an unknown code, or [`CatalogError::CurrencyInUse`] if products exist in another currency.
+    /// [`CatalogError::Invalid`] for an unknown code, or [`CatalogError::CurrencyInUse`] if products or markets depend on another.
     pub async fn set_currency(&self, code: &str) -> Result<(), CatalogError> {
         currency::check_known(code)?;
         let mut tx = self.store.begin().await?;
-        // This waits for the transactions that create products, because they share a lock on the row.
+        // This waits for the transactions that create products or markets, because they lock the row.
+        let lock = Query::new("shop_lock", LOCK_SHOP);
+        let present = lock.run_in(&mut tx, read_currency).await?.pop();
+        if let Some(currency) = present.filter(|currency| currency != code)
+            && !self.markets_in(&mut tx).await?.is_empty()
+        {
+            return Err(CatalogError::CurrencyInUse { currency });
+        }
         let set = Query::new("shop_set_currency", SET_CURRENCY).bind(code.to_owned());
         set.run_in(&mut tx, |_| Ok(())).await?;
         let used = USED_CURRENCY.query();

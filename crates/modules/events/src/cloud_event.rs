@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 use stanchion_brokers::Event;
-use stanchion_catalog::{CATEGORY_TOPIC, IMAGE_TOPIC, ProductState, TOPIC as PRODUCT_TOPIC};
+use stanchion_catalog::{
+    CATEGORY_TOPIC, IMAGE_TOPIC, MARKET_TOPIC, ProductState, TOPIC as PRODUCT_TOPIC,
+};
 use stanchion_incident::Incident;
 use stanchion_incident::backend::TOPIC as INCIDENT_TOPIC;
 use stanchion_kernel::{Timestamp, Uuid};
@@ -29,7 +31,7 @@ enum When {
 }
 
 /// Event types with their topics in the change feed.
-const TYPES: [(&str, &str, When); 21] = [
+const TYPES: [(&str, &str, When); 22] = [
     ("product.created", PRODUCT_TOPIC, When::Kind(Kind::Created)),
     ("product.updated", PRODUCT_TOPIC, When::Kind(Kind::Updated)),
     ("product.deleted", PRODUCT_TOPIC, When::Kind(Kind::Deleted)),
@@ -48,6 +50,7 @@ const TYPES: [(&str, &str, When); 21] = [
         CATEGORY_TOPIC,
         When::Kind(Kind::Deleted),
     ),
+    ("market.updated", MARKET_TOPIC, When::Always),
     (
         "stock.available",
         stanchion_stock::TOPIC,
@@ -89,12 +92,12 @@ const TYPES: [(&str, &str, When); 21] = [
     ("incident.resolved", INCIDENT_TOPIC, When::State("resolved")),
 ];
 
-/// Returns the scope that the events of a type require. Keys of categories include the hidden ones.
+/// Returns the scope that the events of a type require. Keys of categories and markets include the hidden ones.
 fn scope(r#type: &str) -> Option<Scope> {
     Some(match r#type.split_once('.')?.0 {
         "feed" => return None,
         "product" | "image" => Scope::CatalogRead,
-        "category" => Scope::CatalogWrite,
+        "category" | "market" => Scope::CatalogWrite,
         "stock" | "quantity" | "reservation" => Scope::StockRead,
         "job" => Scope::JobsRead,
         _ => Scope::Ops,

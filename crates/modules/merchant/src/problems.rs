@@ -43,6 +43,13 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ShopProblem::CURRENCY_IN_USE, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ProblemKind::VALIDATION,
     ];
+    /// Problems of getting a market.
+    MarketProblems = [ProblemKind::NOT_FOUND];
+    /// Problems of creating or changing a market.
+    PutMarketProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RATE_CHANGE_TOO_LARGE, ProblemKind::PRECONDITION_FAILED,
+        ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::PRECONDITION_REQUIRED,
+    ];
     /// Problems of deleting a product.
     DeleteProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,

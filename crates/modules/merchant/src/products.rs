@@ -13,7 +13,8 @@ use std::sync::Arc;
 use serde::Deserialize;
 use stanchion_catalog::history::{Action, ActionKind};
 use stanchion_catalog::{
-    CatalogError, Precondition, Product, ProductEdit, ProductInput, ProductKey, Variant, Write,
+    CatalogError, MarketEdit, Precondition, Product, ProductEdit, ProductInput, ProductKey,
+    SavedMarket, Variant, Write,
 };
 use stanchion_images::ImageLists;
 use stanchion_importer::Importer;
@@ -242,6 +243,15 @@ impl Products {
     pub async fn set_currency(&self, code: &str) -> Result<(), ShopError> {
         self.shop.check_writable()?;
         Ok(self.shop.catalog().set_currency(code).await?)
+    }
+
+    /// Creates or changes a market.
+    ///
+    /// # Errors
+    /// Those of `Catalog::put_market`.
+    pub async fn put_market(&self, key: &str, edit: MarketEdit) -> Result<SavedMarket, ShopError> {
+        let put = async { Ok(self.shop.catalog().put_market(key, edit).await?) };
+        self.cache().write(put, |_| Vec::new()).await
     }
 
     fn forget_statuses(&self, variants: &[Variant]) {

@@ -56,8 +56,12 @@ problem_kinds! {
     TOO_MANY_IMAGES = "too-many-images", CONFLICT, "Too many images";
     /// The category has products or subcategories.
     CATEGORY_IN_USE = "category-in-use", CONFLICT, "Category not empty";
-    /// The shop has products, so its `currency` cannot change.
+    /// The shop has products or markets, so its `currency` cannot change.
     CURRENCY_IN_USE = "currency-in-use", CONFLICT, "Currency in use";
+    /// No market has this key, or the caller may not see it.
+    UNKNOWN_MARKET = "unknown-market", BAD_REQUEST, "Unknown market";
+    /// A live market's `rate` would be removed, or change by more than 20 %.
+    RATE_CHANGE_TOO_LARGE = "rate-change-too-large", CONFLICT, "Rate change too large";
     /// A bulk change or an undo must finish first.
     ACTION_RUNNING = "action-running", CONFLICT, "Action still running";
     /// The change feed no longer has all changes since the cursor.
@@ -201,7 +205,15 @@ pub fn from_catalog(error: &CatalogError) -> Problem {
         CatalogError::Changed { version } => Problem::new(ProblemKind::PRECONDITION_FAILED)
             .detail(format!("the product's current version is {version}"))
             .with("current_version", *version),
-        CatalogError::SynonymsChanged => {
+        CatalogError::MarketExists => {
+            Problem::new(ProblemKind::PRECONDITION_REQUIRED).detail(error.to_string())
+        }
+        CatalogError::RateChangeTooLarge { rate } => {
+            Problem::new(ShopProblem::RATE_CHANGE_TOO_LARGE)
+                .detail(error.to_string())
+                .with("rate", rate.to_string())
+        }
+        CatalogError::SynonymsChanged | CatalogError::MarketChanged => {
             Problem::new(ProblemKind::PRECONDITION_FAILED).detail(error.to_string())
         }
         CatalogError::SlugTaken { slug, id } => Problem::new(ShopProblem::SLUG_TAKEN)

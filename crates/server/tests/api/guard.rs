@@ -128,7 +128,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
         // An operator who has paused a wrong bulk change must be able to end it.
         .filter(|route| route.path != "/v1/actions/{id}/cancel")
         .collect();
-    assert_eq!(writes.len(), 35);
+    assert_eq!(writes.len(), 36);
     for (route, has_key) in writes
         .iter()
         .flat_map(|route| [(route, false), (route, true)])

@@ -151,6 +151,10 @@ impl Shop {
                 "/v1/locations/berlin",
                 json!({"code": "berlin", "name": "Berlin", "priority": 1}),
             ),
+            "/v1/markets/{key}" => (
+                "/v1/markets/li",
+                json!({"currency": "CHF", "rounding": {"step": 5}}),
+            ),
             "/v1/products/{product}" => (PRODUCT, json!({"name": "Lamp kit", "version": 1})),
             "/v1/search/synonyms" => (resource, json!({"groups": [["lamp", "light"]]})),
             "/v1/shop" => (resource, json!({"currency": "EUR"})),

@@ -1,4 +1,4 @@
-//! Currencies of ISO 4217. A shop has only one.
+//! Currencies of ISO 4217.
 
 use super::FieldError;
 use crate::CatalogError;

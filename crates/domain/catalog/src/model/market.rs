@@ -31,11 +31,10 @@ pub struct Market {
 }
 
 /// A country or a group of customers with its own prices.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MarketFields {
     /// ISO 4217 code. It cannot be changed.
-    #[schema(pattern = "^[A-Z]{3}$", example = "CHF")]
     pub currency: String,
     /// Who can see its prices; the default is `draft`.
     #[serde(default)]
@@ -43,7 +42,6 @@ pub struct MarketFields {
     /// The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up to 12 decimal places. Without a rate,
     /// only variants that have their own price are for sale.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, pattern = r"^[0-9]{1,8}(\.[0-9]{1,12})?$", example = "0.94")]
     pub rate: Option<Rate>,
     /// How converted prices end.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -6,6 +6,7 @@ use stanchion_catalog::{Category, CategoryInput};
 use stanchion_storefront::{ProductPage, VariantItem};
 use stanchion_web::ResponseShape;
 
+use super::markets::{MarketInput, MarketView};
 use super::products::schemas::{ProductPatch, VariantPatch};
 use super::shop::{ShopDocument, ShopInput};
 
@@ -31,4 +32,8 @@ pub(super) fn category() -> ResponseShape {
 
 pub(super) fn shop() -> ResponseShape {
     ResponseShape::new::<ShopDocument, ShopInput>(&["currency", "decimals"])
+}
+
+pub(super) fn market() -> ResponseShape {
+    ResponseShape::new::<MarketView, MarketInput>(&["key", "version"])
 }

@@ -18,7 +18,7 @@ use crate::problems::PutShopProblems;
 #[derive(Serialize, ToSchema)]
 #[schema(as = Shop)]
 pub(crate) struct ShopDocument {
-    /// ISO 4217 code of the currency of all prices; `null` until it is set here or by the first product.
+    /// ISO 4217 code of the shop's own currency; `null` until it is set here or by the first product.
     #[schema(required = true, example = "EUR")]
     currency: Option<String>,
     /// Number of decimal places of that currency by ISO 4217, for converting an amount that a user has typed to minor units.
@@ -57,7 +57,7 @@ pub(crate) async fn get_shop(
 
 /// Set the shop's currency
 ///
-/// All prices have this currency, so it cannot change while a product exists.
+/// Prices and the markets' rates depend on this currency, so it cannot change while a product or a market exists.
 #[utoipa::path(put, path = "/v1/shop", tag = "catalog", request_body = ShopInput,
     responses((status = 200, description = "The shop", body = ShopDocument), PutShopProblems))]
 pub(crate) async fn put_shop(

@@ -4,7 +4,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{CATEGORY_TOPIC, IMAGE_TOPIC, ProductState};
+use stanchion_catalog::{CATEGORY_TOPIC, IMAGE_TOPIC, MARKET_TOPIC, ProductState};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_shop::ShopProblem;
 use stanchion_shop::access::can_read_inactive;
@@ -48,10 +48,12 @@ pub(crate) enum Topic {
     Shortage,
     /// Quantity that can be offered; the key is the SKU. Changes are merged to about one a second, and are listed only on request.
     Quantity,
+    /// Market, identified by its `key`. Any price in it may have changed.
+    Market,
 }
 
 impl Topic {
-    const ALL: [(&'static str, Self); 8] = [
+    const ALL: [(&'static str, Self); 9] = [
         (stanchion_catalog::TOPIC, Self::Product),
         (stanchion_stock::TOPIC, Self::Stock),
         (IMAGE_TOPIC, Self::Image),
@@ -60,14 +62,15 @@ impl Topic {
         (CATEGORY_TOPIC, Self::Category),
         (stanchion_stock::SHORTAGE_TOPIC, Self::Shortage),
         (stanchion_stock::QUANTITY_TOPIC, Self::Quantity),
+        (MARKET_TOPIC, Self::Market),
     ];
 
-    /// Checks what a topic needs in addition to the scope of the route. The keys of stock and categories name drafts and hidden
-    /// categories, whereas ids reveal nothing.
+    /// Checks what a topic needs in addition to the scope of the route. The keys of stock, categories and markets name things that
+    /// shoppers cannot see, whereas ids reveal nothing.
     fn authorize(self, caller: &Caller) -> Result<(), Problem> {
         let scope = match self {
             Self::Stock | Self::Shortage | Self::Quantity => Scope::StockRead,
-            Self::Category => Scope::CatalogWrite,
+            Self::Category | Self::Market => Scope::CatalogWrite,
             Self::Job => return caller.require_all_queues(),
             Self::Product | Self::Image | Self::Reservation => return Ok(()),
         };
@@ -144,7 +147,7 @@ pub(crate) struct ChangesQuery {
     /// `next_cursor` of the previous response, or `now` for a cursor at the newest change
     after: String,
     /// One or more topics; by default, all that the caller may read, except `quantity`. `stock`, `shortage` and `quantity` also require
-    /// the scope `stock:read`, `category` requires `catalog:write`, and `job` requires credentials for all queues.
+    /// the scope `stock:read`, `category` and `market` require `catalog:write`, and `job` requires credentials for all queues.
     #[serde(default)]
     topic: Vec<Topic>,
     /// Maximum time to wait for a change; default 20. The response can be empty even before this time is over.
@@ -347,9 +350,12 @@ fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
         Topic::Product => Some(item.key.parse().ok()),
         Topic::Image => Some(None),
         Topic::Stock => item.product_id.map(Some),
-        Topic::Shortage | Topic::Quantity | Topic::Job | Topic::Reservation | Topic::Category => {
-            None
-        }
+        Topic::Shortage
+        | Topic::Quantity
+        | Topic::Job
+        | Topic::Reservation
+        | Topic::Category
+        | Topic::Market => None,
     };
     items.iter().filter_map(id).collect()
 }

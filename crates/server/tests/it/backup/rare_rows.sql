@@ -30,6 +30,8 @@ UPDATE stanchion_limiter_limits SET durable = 1, placement = '{"per":"client","c
 INSERT INTO stanchion_stock_settings (id, low_stock, safety_stock, version, is_applied, recheck_at_us) VALUES (1, 0, 1, 2, 1, 4102444800000000);
 UPDATE stanchion_catalog_variants SET repriced_at_us = updated_at_us + 1, origin = '{"id":"4711"}' WHERE sku = 'TENT';
 UPDATE stanchion_catalog_products SET origin = '{"handle":"zelt-für-zwei"}' WHERE slug = 'moss-tent';
+INSERT INTO stanchion_catalog_markets VALUES ('li', 'CHF', 'private', '0.940000000001', 100, 90, 0, 2, 1700000000000002);
+INSERT INTO stanchion_catalog_former_markets VALUES ('li', 'draft', '0.9', 5, 0, 1, 1, 1700000000000001, 1700000000000002);
 INSERT INTO stanchion_catalog_synonyms (id, version, phrases) VALUES (1, 2, '[["Mütze","Haube"]]');
 INSERT INTO stanchion_catalog_search_misses (q, dropped_words, count, last_counted_at_us)
 VALUES ('grünes zelt', '["grunes"]', 3, unixepoch() * 1000000);

@@ -83,6 +83,9 @@ public class Updates {
         check("put_category", category, () -> catalog.putCategory("camping", new CategoryInput().name("Camp"), null), "/name");
         check("update_category", category, () -> catalog.updateCategory("camping", new CategoryInput().name("Tents"), null), "/name");
 
+        send("PUT", "/v1/markets/ch", "{'currency': 'CHF', 'status': 'public', 'rate': '0.94', 'follows_sales': true}");
+        check("put_market", "/v1/markets/ch", () -> catalog.putMarket("ch", new MarketInput().rate("0.95"), null, "*"), "/rate");
+
         send("PUT", "/v1/search/synonyms", "{'groups': [['tent', 'shelter']]}");
         var synonyms = new Synonyms().addGroupsItem(List.of("tent", "dome"));
         check("put_synonyms", "/v1/search/synonyms", () -> catalog.putSynonyms(synonyms, null), "/groups/0/1");
