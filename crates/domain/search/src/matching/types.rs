@@ -73,9 +73,14 @@ impl Matches {
         if products < 2 || self.may_mean_other_products(index, at, &of_type)? {
             return Ok(());
         }
-        if products < MANY_HEADS && confirmed.is_clear() {
+        let heads = index.count_products(&word.find_heads(index)?);
+        if heads < MANY_HEADS {
             tagged.intersect_with(&word.find_label_heads(index, FIELDS.head)?);
-            if index.count_products(&tagged) > MAX_TAGGED_PER_HEAD * products {
+            let tagged = index.count_products(&tagged);
+            let is_property = confirmed.is_clear() && tagged > MAX_TAGGED_PER_HEAD * products;
+            // A category also confirms the theme of a "Christmas Mug". Such a word ends tags, but hardly any name.
+            let is_theme = heads < 2 && tagged > 0;
+            if is_property || is_theme {
                 return Ok(());
             }
         }

@@ -715,6 +715,20 @@ fn a_category_confirms_a_type_in_the_middle_of_names() {
 }
 
 #[test]
+fn a_theme_keeps_its_tags_although_it_has_a_category() {
+    let index = shop(
+        "en",
+        &[
+            "Christmas Mug | Christmas",
+            "Red Christmas Candle | Christmas",
+            "Reindeer Socks | Socks | | | christmas",
+            "Star Lamp | Lamps | | | christmas gifts",
+        ],
+    );
+    assert_eq!(search(&index, "christmas").len(), 4);
+}
+
+#[test]
 fn two_products_of_a_type_outweigh_many_that_go_with_it() {
     let lines = [
         &["Slim Jeans", "Dining Table", "Table Lamp", "Table Runner"].repeat(2)[..],
