@@ -36,4 +36,5 @@ pub use options::{OptionValues, ProductOption, arrange_options};
 pub use price::{LAST_TIME, Money, Price, PriceRange, Sale, amount_at};
 pub use product::{Origin, Product, ProductFields, ProductLink, Revision, Status};
 pub use rule::{CategoryRule, Condition};
+pub(crate) use variant::next_sale_date;
 pub use variant::{Component, FoundVariant, Variant, VariantFields};

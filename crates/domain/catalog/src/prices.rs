@@ -107,7 +107,7 @@ impl Catalog {
         variants: impl Iterator<Item = &'a mut Variant>,
     ) -> BoxFuture<'a, Result<(), CatalogError>> {
         // The future does not contain the iterator, whose closures would keep the caller's future from being `Send`.
-        let changing = variants.filter(|variant| variant.price_changes_at.is_some());
+        let changing = variants.filter(|variant| variant.awaits_sale_date());
         Box::pin(self.set_exact_prices(changing.collect()))
     }
 
@@ -115,7 +115,7 @@ impl Catalog {
         if !variants.is_empty() {
             let now = self.database_time().await?;
             for variant in variants {
-                variant.price = variant.price_at(now);
+                variant.reprice(now);
             }
         }
         Ok(())

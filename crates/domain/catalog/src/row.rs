@@ -60,6 +60,7 @@ pub(crate) const VARIANT_COLUMNS: &[OfVariant] = &[
     OfVariant::Integer("sale_price", |new| Some(new.sale?.price)),
     OfVariant::Time("sale_starts_at", |new| new.sale?.starts_at),
     OfVariant::Time("sale_ends_at", |new| new.sale?.ends_at),
+    OfVariant::Json("markets", |new| unless_empty(&new.markets)),
     OfVariant::Integer("cost", |new| *new.cost),
     OfVariant::Text("barcode", |new| new.barcode.as_deref()),
     OfVariant::Integer("weight_grams", |new| new.weight_grams),
@@ -83,13 +84,12 @@ const PRODUCT_STATE: [&str; 7] = [
     "edited_at",
     "created_at",
 ];
-const VARIANT_STATE: &str =
-    "v.id, v.product_id, v.currency, v.price_amount, v.price_changes_at, v.version, v.updated_at";
+const VARIANT_STATE: &str = "v.id, v.product_id, v.currency, v.price_amount, v.price_changes_at, v.repriced_at, v.version, v.updated_at";
 /// Start of the names of a product's columns in a result, which can also have those of a variant.
 const PRODUCT_PREFIX: &str = "product_";
 /// Number of parameters that a write has in front of those for the columns.
 const PRODUCT_PARAMETERS: usize = 7;
-const VARIANT_PARAMETERS: usize = 5;
+const VARIANT_PARAMETERS: usize = 6;
 
 const IMAGE_FIELDS: &str = "'state', i.state, 'position', i.position, 'alt', i.alt, 'media_type', i.media_type, 'width', i.width, \
     'height', i.height";
@@ -139,6 +139,7 @@ fn read_variant(reader: &mut Reader<'_>) -> Result<Variant, StoreError> {
         description: reader.text("description")?,
         regular_price: row.get("regular_price")?,
         sale: read_sale(row)?,
+        markets: reader.json("markets")?,
         cost: Private(row.get("cost")?),
         barcode: reader.optional_text("barcode")?,
         weight_grams: row.get("weight_grams")?,
@@ -150,13 +151,16 @@ fn read_variant(reader: &mut Reader<'_>) -> Result<Variant, StoreError> {
         origin: reader.json("origin")?,
     };
     let amount = row.get("price_amount")?;
+    let edited = read_revision(row)?;
+    let repriced_at = row.optional_time("repriced_at")?;
     Ok(Variant {
         id: row.get("id")?,
         product_id: row.get("product_id")?,
         price: Price::new(amount, fields.regular_price, row.get("currency")?),
+        priced_at: edited.updated_at.max(repriced_at.unwrap_or_default()),
         price_changes_at: row.optional_time("price_changes_at")?,
         fields,
-        edited: read_revision(row)?,
+        edited,
     })
 }
 

@@ -137,10 +137,10 @@ impl Catalog {
         let mut variants = Vec::with_capacity(rows.len());
         for row in &rows {
             let mut found = read_found_variant(&Row::Postgres(row))?;
-            if found.variant.price_changes_at.is_some() {
+            if found.variant.awaits_sale_date() {
                 // All prices are those of one moment.
                 let now = Row::Postgres(&rows[0]).time("read_at")?;
-                found.variant.price = found.variant.price_at(now);
+                found.variant.reprice(now);
             }
             if let Some(image) = &mut found.image {
                 self.publish(image);

@@ -222,6 +222,7 @@ impl Write {
                 id: new.id,
                 product_id: self.id,
                 price: fields.price_at(now, saved.currency.clone()),
+                priced_at: now,
                 price_changes_at: fields.sale.and_then(next_change),
                 fields,
                 edited: revision,

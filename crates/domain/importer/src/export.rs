@@ -5,8 +5,8 @@ use futures_util::stream::try_unfold;
 use futures_util::{Stream, TryStreamExt as _};
 use serde::Serialize;
 use stanchion_catalog::{
-    Audience, Catalog, CatalogError, Origin, Private, Product, ProductFields, ProductView, Status,
-    VariantFields,
+    Audience, Catalog, CatalogError, MarketEntries, Origin, Private, Product, ProductFields,
+    ProductView, Status, VariantFields,
 };
 use stanchion_kernel::Uuid;
 
@@ -48,6 +48,7 @@ impl WritableProduct {
             description: view.description.unwrap_or_default(),
             regular_price: view.regular_price,
             sale: view.sale,
+            markets: MarketEntries::new(),
             cost: Private(view.cost),
             barcode: view.barcode,
             weight_grams: view.weight_grams,

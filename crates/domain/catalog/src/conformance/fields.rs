@@ -3,8 +3,8 @@ use stanchion_kernel::Timestamp;
 
 use super::Subject;
 use crate::{
-    Attributes, Component, EditKind, Origin, Precondition, Private, Product, ProductEdit,
-    ProductFields, ProductInput, Sale, Status, VariantFields, VariantInput,
+    Attributes, Component, EditKind, MarketEntries, Origin, Precondition, Private, Product,
+    ProductEdit, ProductFields, ProductInput, Sale, Status, VariantFields, VariantInput,
 };
 
 /// Fields that all depend on `n`, from 0 to 2. Optional ones are not set for 0.
@@ -45,6 +45,8 @@ fn variant_fields(n: usize) -> VariantFields {
             starts_at: Some(year(1901 + 100 * n)),
             ends_at: Some(year(1902 + 100 * n)),
         }),
+        // They have their own rules for merging, and their own cases.
+        markets: MarketEntries::new(),
         cost: Private([None, Some(0), Some(40)][n]),
         barcode: [None, Some("4006381333931"), Some("96385074")][n].map(str::to_owned),
         weight_grams: [None, Some(1), Some(2_350)][n],

@@ -326,24 +326,36 @@ pub(super) fn fingerprint<'a>(
     let others = (status, categories, options, attributes, private_attributes);
     let mut variants: Vec<_> = variants.collect();
     variants.sort_unstable_by(|one, other| one.sku.cmp(&other.sku));
+    let markets: Vec<_> = variants
+        .iter()
+        .filter(|variant| !variant.markets.is_empty())
+        .map(|&variant| (&variant.sku, &variant.markets))
+        .collect();
     let variants: Vec<_> = variants
         .into_iter()
         .map(|variant| (variant.regular_price, details(variant)))
         .collect();
-    let text = crate::sql::json(&(texts, others, variants));
+    let mut text = crate::sql::json(&(texts, others, variants));
+    if !markets.is_empty() {
+        text.push_str(&crate::sql::json(&markets));
+    }
     blake3::hash(text.as_bytes()).to_hex()[..16].to_owned()
 }
 
 /// Compares two variants without the fields that an import keeps changing after it has added a variant.
 pub(super) fn is_same_variant<'a>(one: &'a VariantFields, other: &'a VariantFields) -> bool {
-    one.regular_price == other.regular_price && details(one) == details(other)
+    one.regular_price == other.regular_price
+        && one.markets == other.markets
+        && details(one) == details(other)
 }
 
 fn differs_only_in_price<'a>(one: &'a VariantFields, other: &'a VariantFields) -> bool {
-    one.image_ids == other.image_ids && details(one) == details(other)
+    one.image_ids == other.image_ids
+        && one.markets == other.markets
+        && details(one) == details(other)
 }
 
-/// Borrows a variant's values, apart from its regular price and its images. They are part of the [`fingerprint`].
+/// Borrows a variant's values, apart from its regular price, its markets and its images. They are part of the [`fingerprint`].
 fn details(fields: &VariantFields) -> impl Serialize + PartialEq {
     let VariantFields {
         sku,
@@ -360,6 +372,7 @@ fn details(fields: &VariantFields) -> impl Serialize + PartialEq {
         attributes,
         private_attributes,
         regular_price: _,
+        markets: _,
         image_ids: _,
         origin: _,
     } = fields;

@@ -9,9 +9,9 @@ use super::limits::{
 };
 use super::price::{amount_at, check_amount};
 use super::{
-    ATTRIBUTE_NAME_RULE, Attributes, FieldError, Image, OptionValues, Origin, Price, Private,
-    ProductLink, Revision, Sale, Status, barcode, check_line, check_text, is_attribute_name,
-    normalize_sku, reject,
+    ATTRIBUTE_NAME_RULE, Attributes, FieldError, Image, MarketEntries, MarketEntry, OptionValues,
+    Origin, Price, Private, ProductLink, Revision, Sale, Status, barcode, check_line, check_text,
+    is_attribute_name, normalize_sku, reject,
 };
 
 /// A stored variant. It has private data, so responses use a [`VariantView`](crate::VariantView).
@@ -25,6 +25,8 @@ pub struct Variant {
     pub fields: VariantFields,
     /// The price that a shopper pays. It follows the start or end of a sale within about a second.
     pub price: Price,
+    /// The moment for which `price` holds: the last write, or the last start or end of a sale.
+    pub priced_at: Timestamp,
     /// The time at which a sale will next change the price.
     pub price_changes_at: Option<Timestamp>,
     /// The revision of its product that last edited [`Variant::fields`].
@@ -60,6 +62,11 @@ pub struct VariantFields {
     /// A reduced price. Until it starts, only callers with `catalog:write` can see it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sale: Option<Sale>,
+    /// Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
+    /// removes an entry.
+    #[serde(default, skip_serializing_if = "MarketEntries::is_empty")]
+    #[schema(value_type = std::collections::BTreeMap<String, MarketEntry>)]
+    pub markets: MarketEntries,
     /// The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
     #[serde(default, skip_serializing_if = "Private::is_default")]
     #[schema(value_type = Option<i64>, minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 2150)]
@@ -150,6 +157,34 @@ impl Variant {
         self.fields.sale.filter(|_| self.price.compare_at.is_some())
     }
 
+    /// Returns what the variant has of its own in a market, as of [`Variant::priced_at`]. It is the default if there is no entry.
+    pub fn market_entry(&self, key: &str) -> MarketEntry {
+        let stored = self.fields.markets.get(key).copied();
+        stored.unwrap_or_default().at(self.priced_at)
+    }
+
+    /// Like [`Variant::market_entry`], for each market in which that is not the default.
+    pub fn market_entries(&self) -> MarketEntries {
+        self.fields
+            .markets
+            .iter()
+            .map(|(key, entry)| (key.clone(), entry.at(self.priced_at)))
+            .filter(|(_, entry)| *entry != MarketEntry::default())
+            .collect()
+    }
+
+    /// Whether a sale has yet to start or end, in the shop or in a market.
+    pub(crate) fn awaits_sale_date(&self) -> bool {
+        self.price_changes_at.is_some()
+            || next_sale_date(&self.fields.markets, self.priced_at).is_some()
+    }
+
+    /// Moves the prices in the shop and in all markets to another moment.
+    pub(crate) fn reprice(&mut self, now: Timestamp) {
+        self.price = self.price_at(now);
+        self.priced_at = now;
+    }
+
     pub(super) fn has_private_parts(&self) -> bool {
         let fields = &self.fields;
         !fields.enabled
@@ -158,6 +193,18 @@ impl Variant {
             || !fields.components.is_empty()
             || !fields.private_attributes.is_empty()
     }
+}
+
+/// Returns the next start or end of a sale in any market, which the column `markets_change_at` stores. A sale that is not below the regular
+/// price counts too, because a new rate can give it an effect without a write of the variant.
+pub(crate) fn next_sale_date(markets: &MarketEntries, now: Timestamp) -> Option<Timestamp> {
+    markets
+        .values()
+        .filter_map(|entry| entry.sale)
+        .flat_map(|sale| [sale.starts_at, sale.ends_at])
+        .flatten()
+        .filter(|date| *date > now)
+        .min()
 }
 
 impl VariantFields {
@@ -171,6 +218,7 @@ impl VariantFields {
             description: String::new(),
             regular_price,
             sale: None,
+            markets: MarketEntries::new(),
             cost: Private::default(),
             barcode: None,
             weight_grams: None,
@@ -196,6 +244,7 @@ impl VariantFields {
     pub(crate) fn json_bytes(&self) -> usize {
         const SHORT_FIELDS: usize = 350;
         const LIST_ITEM: usize = 40;
+        const MARKET_ENTRY: usize = 150;
         let options = self.options.iter();
         SHORT_FIELDS
             + self.description.len()
@@ -203,6 +252,7 @@ impl VariantFields {
                 .map(|(name, value)| name.len() + value.len())
                 .sum::<usize>()
             + (self.components.len() + self.image_ids.len()) * LIST_ITEM
+            + self.markets.len() * MARKET_ENTRY
             + self.attributes.json_bytes()
             + self.private_attributes.json_bytes()
     }
@@ -221,6 +271,7 @@ impl VariantFields {
         if let Some(sale) = &self.sale {
             sale.check(errors);
         }
+        self.check_markets(errors);
         if let Some(cost) = *self.cost {
             check_amount(errors, "/cost", cost);
         }
@@ -237,6 +288,26 @@ impl VariantFields {
         self.check_components(errors);
         check_attributes(errors, "/attributes", &self.attributes);
         check_attributes(errors, "/private_attributes", &self.private_attributes);
+    }
+
+    /// Also drops the entries that say nothing, so that equal variants have equal fields.
+    fn check_markets(&mut self, errors: &mut Vec<FieldError>) {
+        self.markets
+            .retain(|_, entry| *entry != MarketEntry::default());
+        for (key, entry) in &self.markets {
+            let mut found = Vec::new();
+            if let Some(price) = entry.regular_price {
+                check_amount(&mut found, "/regular_price", price);
+            }
+            if let Some(sale) = &entry.sale {
+                sale.check(&mut found);
+            }
+            errors.extend(
+                found
+                    .into_iter()
+                    .map(|error| error.within(&pointer_to("/markets", key))),
+            );
+        }
     }
 
     fn check_options(&mut self, errors: &mut Vec<FieldError>) {

@@ -14,6 +14,7 @@ use stanchion_store::{Statement, Store, StoreError, Transaction as _, Tx};
 use super::claims::{Claims, Lookup, derived_slug};
 use super::{Accepted, accept, changed_offers, feed_entries, first_currency, lost_race, results};
 use crate::history::record;
+use crate::model::next_sale_date;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
 use crate::row::{Column, PRODUCT_COLUMNS, VARIANT_COLUMNS, read_revision};
@@ -270,6 +271,10 @@ fn write_variants(batch: &[Accepted<'_>], now: Timestamp) -> PgQuery {
             new.saved.updated_at.to_datetime()
         }))
         .bind(of_each(&rows, |(new, _)| new.saved.currency.clone()))
+        .bind(of_each(&rows, |(new, variant)| {
+            next_sale_date(&variant.fields.markets, new.saved.updated_at)
+                .map(Timestamp::to_datetime)
+        }))
         .bind(revised)
         .bind(now.to_datetime());
     let fields: Vec<_> = rows.iter().map(|&(_, variant)| &variant.fields).collect();

@@ -12,6 +12,7 @@ use stanchion_store::{Sqlite, Statement, Store, StoreError, Transaction as _, Tx
 use super::claims::{Claims, Lookup};
 use super::{Accepted, accept, changed_offers, feed_entries, first_currency, results};
 use crate::history::record;
+use crate::model::next_sale_date;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
 use crate::row::{Column, PRODUCT_COLUMNS, VARIANT_COLUMNS, read_revision};
@@ -41,12 +42,13 @@ static REPLACE_PRODUCT: Statement = statement(
 );
 static CREATE_VARIANT: Statement = statement(
     NAME,
-    "INSERT INTO stanchion_catalog.variants (id, product_id, version, created_at, updated_at, currency, {variant.columns})
-    VALUES ($1, $2, $3, $4, $4, $5, {variant.parameters})",
+    "INSERT INTO stanchion_catalog.variants (id, product_id, version, created_at, updated_at, currency, markets_change_at, {variant.columns})
+    VALUES ($1, $2, $3, $4, $4, $5, $6, {variant.parameters})",
 );
 static REPLACE_VARIANT: Statement = statement(
     NAME,
-    "UPDATE stanchion_catalog.variants SET (version, updated_at, {variant.columns}) = ($3, $4, {variant.parameters}) WHERE id = $1",
+    "UPDATE stanchion_catalog.variants
+    SET (version, updated_at, markets_change_at, {variant.columns}) = ($3, $4, $6, {variant.parameters}) WHERE id = $1",
 );
 static REVISE: Statement = statement(
     NAME,
@@ -199,6 +201,8 @@ fn write_variants(connection: &Connection, new: &Accepted<'_>) -> Result<(), Sto
             ValueRef::Integer(write.version),
             ValueRef::Integer(new.saved.updated_at.as_micros()),
             ValueRef::from(new.saved.currency.as_str()),
+            next_sale_date(&variant.fields.markets, new.saved.updated_at)
+                .map_or(ValueRef::Null, |date| ValueRef::Integer(date.as_micros())),
         ];
         write_row(
             connection,

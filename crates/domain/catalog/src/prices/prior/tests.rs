@@ -35,6 +35,7 @@ fn prior_prices(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> PriorPr
         id: Uuid::nil(),
         product_id: Uuid::nil(),
         price: fields.price_at(day(998), "EUR".to_owned()),
+        priced_at: day(998),
         price_changes_at: None,
         fields,
         edited: Revision {
