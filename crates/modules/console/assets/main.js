@@ -109,7 +109,7 @@ const SCREENS = [
   {
     name: "settings",
     title: "Settings",
-    scopes: ["ops"],
+    scopes: ["ops", "catalog:write"],
     load: () => import("./screens/settings.js"),
   },
 ];

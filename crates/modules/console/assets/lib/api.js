@@ -97,17 +97,26 @@ function restrictionOf({
 export const hasStatus = (error, status) =>
   error instanceof Problem && error.status === status;
 
+/** Resolves to `undefined` instead of failing with 404. @template T @param {Promise<T>} request */
+export const unlessMissing = (request) =>
+  request.catch((error) =>
+    hasStatus(error, 404) ? undefined : Promise.reject(error),
+  );
+
 /** The scope that includes another one. @type {Record<string, string>} */
 const INCLUDED_IN = {
   "catalog:read": "catalog:write",
+  "markets:read": "catalog:write",
   "stock:read": "stock:write",
   "jobs:read": "jobs:admin",
 };
 
+/** Tells whether a scope is among these, or included in one. @param {string[]} scopes @param {string} scope */
+export const grants = (scopes, scope) =>
+  scopes.some((own) => own === scope || own === INCLUDED_IN[scope]);
+
 /** Tells whether the caller has a scope. @param {Schemas["Scope"]} scope */
-export const can = (scope) =>
-  caller?.scopes.some((own) => own === scope || own === INCLUDED_IN[scope]) ??
-  false;
+export const can = (scope) => grants(caller?.scopes ?? [], scope);
 
 /** Keeps a key for this tab; `identify` checks it. @param {string} key */
 export function useKey(key) {

@@ -76,10 +76,7 @@ export function form(submit, content, footer, { savesNothing } = {}) {
   element.onsubmit = (event) => {
     event.preventDefault();
     fill(summary);
-    for (const message of element.querySelectorAll(".field-error"))
-      message.remove();
-    for (const control of element.querySelectorAll("[aria-invalid]"))
-      control.ariaInvalid = null;
+    clearErrors(element);
     whileBusy(event.submitter ?? element, save).catch((error) =>
       fill(summary, showErrors(element, error)),
     );
@@ -112,6 +109,18 @@ export const withCode = (message) =>
   message
     .split(/`([^`]+)`/)
     .map((part, index) => (index % 2 ? h("code", {}, part) : part));
+
+/** Creates an error that a form shows next to a control. @param {string} name @param {string} message */
+export const invalid = (name, message) =>
+  new Problem(422, { errors: [{ pointer: `/${name}`, message }] });
+
+/** @param {HTMLElement} element */
+export function clearErrors(element) {
+  for (const message of element.querySelectorAll(".field-error"))
+    message.remove();
+  for (const control of element.querySelectorAll("[aria-invalid]"))
+    control.ariaInvalid = null;
+}
 
 /** Puts each error next to its control, and returns a summary with the others. @param {HTMLFormElement} form @param {unknown} error */
 function showErrors(form, error) {

@@ -1,20 +1,47 @@
-// The shop's currency. Its decimal places come from the server, because those of `Intl` differ from ISO 4217 for PKR, HUF and others.
-import { api } from "./api.js";
+// The shop's currency and its markets. Decimal places come from the server, because those of `Intl` differ from ISO 4217 for PKR, HUF and
+// others.
+import { api, can, unlessMissing } from "./api.js";
 import { money } from "./format.js";
 
-/** The currency is empty until `loadShop` has found one. */
-export const shop = { currency: "", decimals: 0 };
+/** @typedef {Result<"get", "/v1/markets">["items"][number]} Market */
+/** @typedef {{ currency: string, decimals: number }} Currency The shop or a market. */
+
+/** The currency is empty until `loadShop` has found one. Only editors get the markets. @type {Currency & { markets: Market[] }} */
+export const shop = { currency: "", decimals: 0, markets: [] };
 
 /** Updates `shop`. A view calls this before it shows or reads an amount in minor units. @param {AbortSignal} [signal] */
 export async function loadShop(signal) {
-  const { currency, decimals } = await api.get("/v1/shop", { signal });
+  const [{ currency, decimals }, markets] = await Promise.all([
+    api.get("/v1/shop", { signal }),
+    // During an upgrade, the request can reach a server that lacks this route.
+    can("catalog:write")
+      ? unlessMissing(api.get("/v1/markets", { signal }))
+      : undefined,
+  ]);
   shop.currency = currency ?? "";
   shop.decimals = decimals ?? 0;
+  shop.markets = markets?.items ?? [];
 }
+
+/** Returns a market's currency, or the shop's without a key. A market that was added since `loadShop` has none.
+ * @param {string | null | undefined} key @returns {Currency | undefined} */
+export const currencyOf = (key) =>
+  key ? shop.markets.find((market) => market.key === key) : shop;
+
+/** Returns the options of a select, such as "ch (CHF)" for the key `ch`. */
+export const marketChoices = () =>
+  Object.fromEntries(
+    shop.markets.map(({ key, currency }) => [key, `${key} (${currency})`]),
+  );
 
 /** Converts minor units to a decimal string, such as "12.90". @param {number} amount */
 export const toDecimal = (amount, places = shop.decimals) =>
   (amount / 10 ** places).toFixed(places);
 
-/** Formats minor units of the shop's currency. @param {number} amount */
-export const shopMoney = (amount) => money(toDecimal(amount), shop.currency);
+/** Formats minor units of the shop's currency, or of a market's. @param {number} amount @param {string | null} [market] Its key. */
+export function shopMoney(amount, market) {
+  const unit = currencyOf(market);
+  return unit
+    ? money(toDecimal(amount, unit.decimals), unit.currency)
+    : "(reload to see the amount)";
+}

@@ -45,6 +45,8 @@ export async function render(view) {
 /** @param {Action} action @param {Tree} tree */
 function titleOf({ kind, operation, example, change_count }, tree) {
   const amount = operation?.amount ?? 0;
+  const market = operation?.market;
+  const where = market ? ` in market ${market}` : "";
   const points = operation?.basis_points ?? 0;
   const category = operation?.category ?? "";
   const percentage = `${number(Math.abs(points) / 100, 2)}%`;
@@ -52,15 +54,17 @@ function titleOf({ kind, operation, example, change_count }, tree) {
     change < 0 ? "Lowered" : "Raised";
   switch (operation?.type) {
     case "set_price":
-      return `Set prices to ${shopMoney(amount)}`;
+      return `Set prices to ${shopMoney(amount, market)}${where}`;
     case "add_to_price":
-      return `${direction(amount)} prices by ${shopMoney(Math.abs(amount))}`;
+      return `${direction(amount)} prices by ${shopMoney(Math.abs(amount), market)}${where}`;
     case "scale_price":
-      return `${direction(points)} prices by ${percentage}`;
+      return `${direction(points)} prices by ${percentage}${where}`;
     case "start_sale":
-      return `Started a sale of ${percentage}`;
+      return `Started a sale of ${percentage}${where}`;
     case "end_sale":
-      return "Ended a sale";
+      return `Ended a sale${where}`;
+    case "set_enabled":
+      return `${operation.enabled ? "Started" : "Stopped"} selling products${where}`;
     case "set_status":
       return `Set the status to ${words(operation.status ?? "")}`;
     case "add_category":

@@ -1,5 +1,5 @@
-// API keys at `#/settings`, switches at `#/settings/switches`, and mitigations at `#/settings/mitigations`.
-import { api, caller, can } from "../lib/api.js";
+// API keys at `#/settings`, switches at `#/settings/switches`, mitigations at `#/settings/mitigations`, and markets.
+import { api, caller, can, grants } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { duration, number, words } from "../lib/format.js";
 import { checkbox, field, formDialog, input, select } from "../lib/forms.js";
@@ -22,18 +22,32 @@ import {
   toast,
 } from "../lib/ui.js";
 import { consequence, switchEffect } from "./settings/effects.js";
+import { markets } from "./settings/markets.js";
 
 const SMALL = { small: true };
+/** @type {{ path: string, title: string, scope: Schemas["Scope"], render: (view: View) => Child }[]} */
 const SECTIONS = [
-  { path: "keys", title: "API keys", render: keys },
-  { path: "switches", title: "Switches", render: switches },
-  { path: "mitigations", title: "Mitigations", render: mitigations },
+  { path: "keys", title: "API keys", scope: "ops", render: keys },
+  {
+    path: "markets",
+    title: "Markets",
+    scope: "catalog:write",
+    render: markets,
+  },
+  { path: "switches", title: "Switches", scope: "ops", render: switches },
+  {
+    path: "mitigations",
+    title: "Mitigations",
+    scope: "ops",
+    render: mitigations,
+  },
 ];
 
 /** @type {Record<Schemas["Scope"], string>} */
 const SCOPES = {
   "catalog:read": "Read active products",
   "catalog:write": "Change the catalog",
+  "markets:read": "Read prices in private markets",
   "stock:read": "Read stock",
   "stock:write": "Adjust, reserve and ship stock",
   "jobs:read": "Read queues",
@@ -53,10 +67,11 @@ const SCOPES = {
 
 /** @param {View} view */
 export function render(view) {
+  const sections = SECTIONS.filter(({ scope }) => can(scope));
   const current =
-    SECTIONS.find(({ path }) => path === view.path[0]) ?? SECTIONS[0];
+    sections.find(({ path }) => path === view.path[0]) ?? sections[0];
   const links = tabs(
-    SECTIONS.map((section) => [
+    sections.map((section) => [
       section.title,
       href(["settings", section.path]),
       section === current,
@@ -65,7 +80,9 @@ export function render(view) {
   return page(
     {
       title: "Settings",
-      subtitle: "Access to the API, and controls for emergencies",
+      subtitle:
+        can("ops") &&
+        "Access to the API, markets, and controls for emergencies",
     },
     links,
     current.render(view),
@@ -90,7 +107,7 @@ function keys(view) {
       : badge(key.revoked_at ? "Revoked" : "Expired");
   /** @param {Schemas["Key"]} key */
   const scopes = ({ scopes }) =>
-    (Object.keys(SCOPES).every((name) => scopes.includes(name))
+    (Object.keys(SCOPES).every((name) => grants(scopes, name))
       ? ["All scopes"]
       : scopes
     ).map((scope) => badge(scope));

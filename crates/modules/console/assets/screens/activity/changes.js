@@ -5,7 +5,7 @@ import { withCode } from "../../lib/forms.js";
 import { href } from "../../lib/router.js";
 import { shopMoney } from "../../lib/shop.js";
 import { stateBadge, table } from "../../lib/ui.js";
-import { labelOf, textOf } from "../catalog/fields.js";
+import { labelOf, splitMarket, textOf } from "../catalog/fields.js";
 import { saleTerms } from "../catalog/sale.js";
 import { describeRule } from "../categories/conditions.js";
 
@@ -19,15 +19,18 @@ const MAX_CHARACTERS = 200;
 /** The history writes `attributes.color`, where an import writes `attributes/color`. @param {string} field */
 const fieldLabel = (field) => labelOf(field.replace(".", "/"));
 
-/** @param {any} value @param {string} field @param {Tree} tree @returns {string} */
-function valueText(value, field, tree) {
+/** @param {any} value @param {string} path @param {Tree} tree @returns {string} */
+function valueText(value, path, tree) {
+  const { field, market } = splitMarket(path);
+  // A variant is for sale in a market unless it says otherwise.
+  if (market && field === "enabled") value ??= true;
   if (value == null || value.length === 0) return "none";
   switch (field) {
     case "regular_price":
     case "cost":
-      return shopMoney(value);
+      return shopMoney(value, market);
     case "sale":
-      return saleTerms(value);
+      return saleTerms(value, market);
     case "categories":
     case "parent":
       return [value]

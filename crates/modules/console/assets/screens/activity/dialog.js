@@ -87,7 +87,7 @@ export async function actionDialog(task, productIds, tree) {
       const preview = await api.post("/v1/actions/preview", { body, signal });
       signal.throwIfAborted();
       previewed = { ...body, unchanged_since: preview.previewed_at };
-      fill(outlet, renderPreview(preview, tree));
+      fill(outlet, renderPreview(preview, body.operation, tree));
       const isPartial = preview.checked < preview.total;
       fill(
         apply,
@@ -182,9 +182,36 @@ export async function actionDialog(task, productIds, tree) {
   return { mayHaveStarted, finished };
 }
 
-/** @param {Preview} preview @param {Tree} tree */
+/** Names the variants that the start or end of a sale does not reach.
+ * @param {Record<string, number>} counts By market. @param {Schemas["BulkOperation"]} operation */
+function missedNotice(counts, { type, market }) {
+  const missed = Object.entries(counts).map(
+    ([key, count]) => `${plural(count, "variant")} in market ${key}`,
+  );
+  return (
+    missed.length > 0 &&
+    notice(
+      "info",
+      `This does not reach ${missed.join(", ")}. `,
+      !market && "To include them, repeat it with their market selected.",
+      market && type === "end_sale" && "They still get your shop’s sale.",
+    )
+  );
+}
+
+/** @param {Preview} preview @param {Schemas["BulkOperation"]} operation @param {Tree} tree */
 function renderPreview(
-  { total, checked, changed, skipped, changes, skips, warnings },
+  {
+    total,
+    checked,
+    changed,
+    skipped,
+    changes,
+    skips,
+    warnings,
+    missed_by_market,
+  },
+  operation,
   tree,
 ) {
   const isPartial = checked < total;
@@ -205,6 +232,7 @@ function renderPreview(
       `Only ${number(checked)} of ${plural(total, "item")} could be checked in time. The others will change too.`,
     ]);
   return [
+    missedNotice(missed_by_market ?? {}, operation),
     cautions.length > 0 && [
       h(
         "div",

@@ -1,9 +1,8 @@
 // The page that shows and edits a product with its variants: `#/catalog/ID`, `#/catalog/new`, and a copy at `#/catalog/new?from=ID`.
-import { api, can, Problem } from "../../lib/api.js";
+import { api, can, Problem, unlessMissing } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { plural } from "../../lib/format.js";
 import {
-  dateInput,
   field,
   form,
   formDialog,
@@ -14,15 +13,7 @@ import {
 import { amountInput, integerInput } from "../../lib/numbers.js";
 import { href } from "../../lib/router.js";
 import { loadShop, shop } from "../../lib/shop.js";
-import {
-  button,
-  card,
-  linkButton,
-  notice,
-  page,
-  time,
-  toast,
-} from "../../lib/ui.js";
+import { button, card, linkButton, page, time, toast } from "../../lib/ui.js";
 import { Tree } from "../categories/model.js";
 import { attributeEditor } from "./editor/attributes.js";
 import {
@@ -32,12 +23,13 @@ import {
   lockForReaders,
   sharedField,
   suggestions,
-  VARIES,
 } from "./editor/controls.js";
 import { descriptionEditor } from "./editor/description.js";
-import { Draft, LABELS } from "./editor/draft.js";
+import { Draft, LABELS, parseCell } from "./editor/draft.js";
+import { marketCard } from "./editor/markets.js";
 import { mediaCard, savePhotos } from "./editor/media.js";
 import { optionsEditor } from "./editor/options.js";
+import { dateFields, reductionWarning, savedSales } from "./editor/sales.js";
 import { saver } from "./editor/save.js";
 import { hasQuantity, hasVariants, variantTable } from "./editor/variants.js";
 import { lastVisit } from "./frame.js";
@@ -50,10 +42,8 @@ import {
   statusBadge,
   STATUSES,
   unitsToWriteOff,
-  unlessMissing,
   variantName,
 } from "./product.js";
-import { describeSale, explainNoReduction, isNoReduction } from "./sale.js";
 
 /** @typedef {import("./product.js").Product} Product */
 
@@ -96,8 +86,21 @@ export async function editor(view, id) {
     }),
   };
   const inventory = inventoryCard(draft, catalog.locations);
-  const variants = variantTable(draft, inventory.quantityCell);
-  const save = saver(draft, editors, variants.reveal);
+  const variants = variantTable(draft, {
+    columns: () => [
+      "sku",
+      "regular_price",
+      "sale_price",
+      "barcode",
+      ...(hasQuantity(draft) ? [inventory.quantityCell()] : []),
+    ],
+    isMain: true,
+  });
+  const markets =
+    draft.markets.length > 0 ? marketCard(view, draft) : undefined;
+  const save = saver(draft, editors, (row, cell) =>
+    (parseCell(cell).market ? markets : variants)?.reveal(row, cell),
+  );
 
   async function submit() {
     if (currency) await setCurrency(currency.value.toUpperCase());
@@ -152,6 +155,7 @@ export async function editor(view, id) {
         isEditable && optionsEditor(draft),
         variants,
       ),
+    markets,
     lockForReaders(
       h(
         "div",
@@ -363,70 +367,10 @@ function pricingCard(draft, currency) {
           "For your whole shop. It cannot be changed once you have a product.",
         ),
     ),
-    h(
-      "div",
-      { class: "columns" },
-      dateField(
-        draft,
-        "sale_starts_at",
-        "In your local time. Empty to start now.",
-      ),
-      dateField(draft, "sale_ends_at", "In your local time. Empty for no end."),
-    ),
+    dateFields(draft),
     draft.stored && savedSales(draft.stored),
     draft.stored && reductionWarning(draft.stored),
     hint,
-  );
-}
-
-/** A date control shows no placeholder, so its hint says when the variants differ.
- * @param {Draft} draft @param {string} cell @param {string} text */
-function dateField(draft, cell, text) {
-  const hint = h("span");
-  follow(draft, "cells", () =>
-    fill(hint, draft.common(cell) === undefined ? VARIES : text),
-  );
-  return sharedField(draft, dateInput(cell), hint);
-}
-
-/** Warns of the running sales that are no reduction. @param {Product} product */
-function reductionWarning(product) {
-  const variants = product.variants.filter(isNoReduction);
-  if (variants.length === 0) return undefined;
-  const names = variants.map((variant) => variantName(product, variant));
-  const title =
-    product.variants.length > 1
-      ? `No reduction for ${someOf(names, 3)}.`
-      : "No reduction.";
-  return notice(
-    "warn",
-    h("strong", {}, title),
-    " ",
-    explainNoReduction(variants),
-  );
-}
-
-/** Says whether the stored sales are scheduled, running or over. Variants with the same sale share a line.
- * @param {Product} product */
-function savedSales(product) {
-  /** @type {Map<string, string[]>} */
-  const variantsBySale = new Map();
-  for (const variant of product.variants) {
-    const sale = describeSale(variant);
-    if (sale)
-      variantsBySale.set(sale, [
-        ...(variantsBySale.get(sale) ?? []),
-        variantName(product, variant),
-      ]);
-  }
-  const lines = [...variantsBySale].map(([sale, names]) =>
-    names.length < product.variants.length
-      ? `${sale} (${someOf(names, 3)})`
-      : sale,
-  );
-  return (
-    lines.length > 0 &&
-    h("p", { class: "muted" }, `Saved sale – ${someOf(lines, 3)}`)
   );
 }
 

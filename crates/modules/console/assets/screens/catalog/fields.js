@@ -19,8 +19,18 @@ const LABELS = {
   weight_grams: "Weight in grams",
 };
 
-/** @param {string} field @returns {string} */
-export function labelOf(field) {
+/** Separates the market from a field such as `markets.us.sale` or `markets/us/sale/price`.
+ * @param {string} path @returns {{ field: string, market?: string }} */
+export function splitMarket(path) {
+  const [, market, field = path] =
+    /^markets[./]([^./]+)[./](.*)/.exec(path) ?? [];
+  return { field, market };
+}
+
+/** @param {string} path @returns {string} */
+export function labelOf(path) {
+  const { field, market } = splitMarket(path);
+  if (market) return `${labelOf(field)} (${market})`;
   if (field.startsWith("variant/"))
     return `${labelOf(field.slice("variant/".length))} (variant)`;
   const [name, part] = field.split(/\/(.*)/);
@@ -36,7 +46,7 @@ export function textOf(value, field) {
   if (Array.isArray(value))
     return value.map((item) => textOf(item, field)).join(", ") || "none";
   if (value === null || value === "") return "none";
-  if (field === "sale/starts_at" || field === "sale/ends_at")
+  if (["sale/starts_at", "sale/ends_at"].includes(splitMarket(field).field))
     return dateTime(value);
   if (field === "status") return words(value);
   if (typeof value !== "object") return inWords(value);

@@ -1,5 +1,5 @@
 // Reads, names and deletes products, for the list and for the product page.
-import { api, can, etagOf, hasStatus, Problem } from "../../lib/api.js";
+import { api, can, etagOf, Problem, unlessMissing } from "../../lib/api.js";
 import { number, plural } from "../../lib/format.js";
 import { mapParallel } from "../../lib/parallel.js";
 import { shopMoney } from "../../lib/shop.js";
@@ -51,12 +51,6 @@ export async function productsById(ids, signal) {
   }
   return ids.flatMap((id) => found.get(id) ?? []);
 }
-
-/** Resolves to `undefined` instead of failing with 404. @template T @param {Promise<T>} request */
-export const unlessMissing = (request) =>
-  request.catch((error) =>
-    hasStatus(error, 404) ? undefined : Promise.reject(error),
-  );
 
 /** Deletes a product, unless its variants differ from those that the user has confirmed. Its version would be too strict, because it
  * also rises while images are processed. @param {Product} seen */
@@ -127,10 +121,10 @@ export const variantName = (product, { options, sku }) =>
     .flatMap(({ name }) => (Object.hasOwn(options, name) ? options[name] : []))
     .join(" / ") || sku;
 
-/** Returns "€9.00", or "€9.00 – €12.00". @param {number[]} amounts At least one. */
-export function priceRange(amounts) {
+/** Returns "€9.00", or "€9.00 – €12.00". @param {number[]} amounts At least one. @param {string} [market] */
+export function priceRange(amounts, market) {
   const ends = new Set([Math.min(...amounts), Math.max(...amounts)]);
-  return [...ends].map(shopMoney).join(" – ");
+  return [...ends].map((amount) => shopMoney(amount, market)).join(" – ");
 }
 
 /** @param {Schemas["ProductStatus"]} status */

@@ -30,29 +30,29 @@ export function saleState(sale, regularPrice) {
 export const isNoReduction = ({ price, lowest_prior_price }) =>
   !!lowest_prior_price && price.amount >= lowest_prior_price.amount;
 
-/** Explains `isNoReduction`. @param {Schemas["Variant"][]} variants At least one. */
-export function explainNoReduction(variants) {
+/** Explains `isNoReduction`. @param {Schemas["Variant"][]} variants At least one. @param {string} [market] */
+export function explainNoReduction(variants, market) {
   const amounts = variants.flatMap(
     ({ lowest_prior_price }) => lowest_prior_price?.amount ?? [],
   );
-  return `The lowest price in the 30 days before this sale was ${priceRange(amounts)}. In the EU, you may announce only a lower price as a reduction.`;
+  return `The lowest price in the 30 days before this sale was ${priceRange(amounts, market)}. In the EU, you may announce only a lower price as a reduction.`;
 }
 
-/** Returns "Running: €19.00 until Jan 31, 2027, 11:00 PM", or nothing without a sale. @param {Offer} offer */
-export function describeSale({ regular_price, sale }) {
+/** Returns "Running: €19.00 until Jan 31, 2027, 11:00 PM", or nothing without a sale. @param {Offer} offer @param {string} [market] */
+export function describeSale({ regular_price, sale }, market) {
   if (!sale) return undefined;
-  return `${saleState(sale, regular_price)}: ${saleTerms(sale)}`;
+  return `${saleState(sale, regular_price)}: ${saleTerms(sale, market)}`;
 }
 
-/** Returns the price with the dates. @param {Sale} sale */
-export function saleTerms({ price, starts_at, ends_at }) {
+/** Returns the price with the dates. @param {Sale} sale @param {string} [market] */
+export function saleTerms({ price, starts_at, ends_at }, market) {
   const local = (/** @type {string} */ at) =>
     new Date(at).toLocaleString(undefined, {
       dateStyle: "medium",
       timeStyle: "short",
     });
   return [
-    shopMoney(price),
+    shopMoney(price, market),
     starts_at && `from ${local(starts_at)}`,
     ends_at && `until ${local(ends_at)}`,
   ]

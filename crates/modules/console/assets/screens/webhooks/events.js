@@ -28,6 +28,11 @@ const GROUPS = [
     },
   },
   {
+    title: "Markets",
+    scope: "catalog:write",
+    types: { "market.updated": "Market changed" },
+  },
+  {
     title: "Images",
     scope: "catalog:read",
     types: {

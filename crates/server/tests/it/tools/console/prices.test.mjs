@@ -6,7 +6,7 @@ process.env.TZ = "Europe/Berlin";
 // The shared components start a timer for the page, which would keep this process alive.
 mock.timers.enable({ apis: ["setInterval"] });
 const load = (file) => import(`../../../../../modules/console/assets/${file}`);
-const { amountIn, toMajor } = await load("lib/numbers.js");
+const { amountIn, rateIn, toMajor } = await load("lib/numbers.js");
 const { shop, shopMoney } = await load("lib/shop.js");
 const { saleState } = await load("screens/catalog/sale.js");
 const { Draft } = await load("screens/catalog/editor/draft.js");
@@ -179,4 +179,55 @@ test("the list replaces only the values that were seen, and repeats no write", (
   );
   for (const current of [lamp({}, { regular_price: 5000 }), lamp({})])
     assert.throws(() => patchFor(current, changes), { change: changes[1] });
+});
+
+/** Gives the shop markets with zero and three decimal places until the test ends. */
+function openMarkets(context) {
+  shop.markets = [
+    { key: "jp", currency: "JPY", decimals: 0 },
+    { key: "kw", currency: "KWD", decimals: 3 },
+  ];
+  context.after(() => (shop.markets = []));
+}
+
+test("only the edited fields of a market are written, in its own decimal places", (context) => {
+  openMarkets(context);
+  const product = lamp({
+    markets: {
+      jp: { regular_price: 4800, sale: scheduled, enabled: false },
+      kw: { sale: ended, enabled: true },
+    },
+  });
+  const type = (cell, text) => save(product, (draft) => draft.set(cell, text));
+  assert.deepEqual(type("name", "Light"), { name: "Light" });
+  for (const [cell, text, markets] of [
+    ["regular_price:kw", "9.5", { kw: { regular_price: 9500 } }],
+    ["regular_price:kw", "0", { kw: { regular_price: 0 } }],
+    ["regular_price:jp", "", { jp: { regular_price: null } }],
+    ["sale_price:jp", "800", { jp: { sale: { ...scheduled, price: 800 } } }],
+    ["sale_price:jp", "", { jp: { sale: null } }],
+    ["enabled:jp", "true", { jp: { enabled: true } }],
+  ])
+    assert.deepEqual(type(cell, text).variants, [
+      { id: "v0", version: 7, markets },
+    ]);
+  assert.deepEqual(type("sale_ends_at:kw", "2090-01-01T00:00"), [
+    "sale_price:kw",
+  ]);
+});
+
+test("a new size starts with its sibling's prices in each market", (context) => {
+  openMarkets(context);
+  const product = lamp({ markets: { jp: { regular_price: 4800 } } });
+  const { variants } = save(product, (draft) => {
+    draft.options.push({ name: "Size", values: [] });
+    for (const size of ["S", "M"]) draft.addValue(draft.options[0], size);
+  });
+  assert.deepEqual(variants[1].markets, { jp: { regular_price: 4800 } });
+});
+
+test("a rate keeps all its digits, and is never read with a thousands separator", () => {
+  const read = (rate) => rateIn({ rate }, "rate");
+  assert.equal(read("17654,123456789012"), "17654.123456789012");
+  assert.throws(() => read("17,654.5"), { status: 422 });
 });

@@ -2,10 +2,11 @@
 import { h } from "../../../lib/dom.js";
 import { inWords, plural, words } from "../../../lib/format.js";
 import { formDialog } from "../../../lib/forms.js";
+import { shop } from "../../../lib/shop.js";
 import { badge, table } from "../../../lib/ui.js";
 import { someOf, variantName } from "../product.js";
 import { saleTerms } from "../sale.js";
-import { cellsOf, fieldsOf, LABELS } from "./draft.js";
+import { cellLabel, cellsOf, fieldsOf, parseCell } from "./draft.js";
 
 /** @typedef {import("../product.js").Product} Product */
 /** @typedef {import("./request.js").Fields} Fields */
@@ -18,7 +19,10 @@ const MAX_SHOWN = 50;
 const labeled = (cells) =>
   Object.entries(cells)
     .filter(([cell]) => !/^(sale_|category|further_categories)/.test(cell))
-    .map(([cell, text]) => [LABELS[cell], choiceInWords(cell, text)]);
+    .map(([cell, text]) => [
+      cellLabel(cell),
+      choiceInWords(parseCell(cell).kind, text),
+    ]);
 
 /** A select's value is not the text that the user has chosen. @param {string} cell @param {string} value */
 function choiceInWords(cell, value) {
@@ -48,6 +52,10 @@ const describeVariant = (variant) =>
   Object.fromEntries([
     ...labeled(cellsOf(variant)),
     ["Sale", variant.sale ? saleTerms(variant.sale) : ""],
+    ...shop.markets.map(({ key }) => {
+      const sale = variant.markets?.[key]?.sale;
+      return [`Sale (${key})`, sale ? saleTerms(sale, key) : ""];
+    }),
     ...named(variant.options, "option"),
   ]);
 

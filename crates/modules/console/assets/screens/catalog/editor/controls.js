@@ -2,7 +2,8 @@
 import { can } from "../../../lib/api.js";
 import { h } from "../../../lib/dom.js";
 import { field, input } from "../../../lib/forms.js";
-import { LABELS } from "./draft.js";
+import { currencyOf } from "../../../lib/shop.js";
+import { cellLabel, parseCell } from "./draft.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
 /** @typedef {HTMLInputElement | HTMLSelectElement | HTMLTextAreaElement} Control */
@@ -18,8 +19,9 @@ export function follow(draft, change, update) {
 
 /** Labels a control for a field of the product, or for a cell of all variants. If they differ it is empty, and emptying it again brings
  * their values back.
- * @param {Draft} draft @param {Control} control Named after its cell. @param {Child} [hint] */
-export function sharedField(draft, control, hint) {
+ * @param {Draft} draft @param {Control} control Named after its cell. @param {Child} [hint]
+ * @param {() => string} [currentPlaceholder] For a placeholder that depends on other cells. */
+export function sharedField(draft, control, hint, currentPlaceholder) {
   const { placeholder = "", required } = /** @type {HTMLInputElement} */ (
     control
   );
@@ -41,7 +43,7 @@ export function sharedField(draft, control, hint) {
     if (!mixed)
       control.setAttribute(
         "placeholder",
-        text === undefined ? VARIES : placeholder,
+        text === undefined ? VARIES : (currentPlaceholder?.() ?? placeholder),
       );
     // A proposal must not appear in a control that the user has just emptied.
     if (control === document.activeElement) return;
@@ -54,7 +56,23 @@ export function sharedField(draft, control, hint) {
     if (control.value !== (text ?? "")) control.value = text ?? "";
   });
   control.addEventListener("blur", () => draft.changed("cells"));
-  return field(LABELS[control.name.split("/")[0]], control, hint);
+  const element = field(cellLabel(control.name), control, hint);
+  showCurrency(control, control.name);
+  return element;
+}
+
+/** Puts a market's currency into the control of a price, so that nobody types euros into a field for francs.
+ * @param {Control} control Has a parent. @param {string} cell */
+export function showCurrency(control, cell) {
+  const { kind, market } = parseCell(cell);
+  if (!market || !kind.endsWith("_price")) return;
+  const frame = h(
+    "div",
+    { class: "with-currency" },
+    h("small", { class: "muted" }, currencyOf(market)?.currency),
+  );
+  control.replaceWith(frame);
+  frame.append(control);
 }
 
 /** Creates a control that passes its text to `add` at Enter or when it loses the focus, and is then empty again.

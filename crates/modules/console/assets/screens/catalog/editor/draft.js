@@ -1,6 +1,7 @@
 // The state of the product page, without any element: the product's typed text, its options, its images, and a row for each variant.
 import { toLocal } from "../../../lib/forms.js";
 import { toMajor } from "../../../lib/numbers.js";
+import { shop } from "../../../lib/shop.js";
 import { unlessEnded } from "../sale.js";
 
 /** @typedef {import("../product.js").Product} Product */
@@ -18,7 +19,8 @@ import { unlessEnded } from "../sale.js";
 /**
  * @typedef {object} Row
  * @property {number} key Names its controls.
- * @property {Values} cells The text of each field. The quantity at a location is `quantity/CODE`.
+ * @property {Values} cells The text of each field. The quantity at a location is `quantity/CODE`, and a price in a market is
+ *   `regular_price:KEY`.
  * @property {Map<Option, Value>} choices
  * @property {Photo[]} photos
  * @property {Variant} [stored] Missing for a new variant.
@@ -30,6 +32,14 @@ import { unlessEnded } from "../sale.js";
 
 export const MAX_VARIANTS = 2048;
 export const MAX_OPTIONS = 8;
+/** The cells that a variant has once more for each market. */
+export const MARKET_CELLS = [
+  "regular_price",
+  "sale_price",
+  "sale_starts_at",
+  "sale_ends_at",
+  "enabled",
+];
 
 /** Emits `cells` when a text has changed, and `rows` when options, values, images or rows were added, removed or moved. */
 export class Draft extends EventTarget {
@@ -44,6 +54,8 @@ export class Draft extends EventTarget {
   hasMovedPhotos = false;
   /** Whether the variants need new positions. */
   isReordered = false;
+  /** The markets that the rows have cells for. */
+  markets = shop.markets;
   #keys = 0;
 
   /** @param {Product | undefined} product @param {{ isCopy?: boolean }} [options] */
@@ -84,7 +96,7 @@ export class Draft extends EventTarget {
 
   /** @param {Variant} variant */
   #load(variant) {
-    const cells = cellsOf(variant);
+    const cells = cellsOf(this.isCopy ? withoutMarketPrices(variant) : variant);
     /** @type {Row} */
     const row = {
       key: ++this.#keys,
@@ -463,16 +475,57 @@ export const cellsOf = (variant) => ({
   weight_grams: String(variant.weight_grams ?? ""),
   enabled: String(variant.enabled),
   track_stock: String(variant.track_stock),
+  ...Object.fromEntries(
+    shop.markets.flatMap((market) => marketCells(variant, market)),
+  ),
 });
 
-/** @param {Schemas["Sale"] | null} sale */
-const saleCells = (sale) => ({
-  sale_price: toMajor(sale?.price),
+/** @param {Partial<Variant>} variant @param {import("../../../lib/shop.js").Market} market */
+function marketCells(variant, { key, decimals }) {
+  const own = variant.markets?.[key];
+  return Object.entries({
+    regular_price: toMajor(own?.regular_price, decimals),
+    ...saleCells(unlessEnded(own?.sale), decimals),
+    enabled: String(own?.enabled ?? true),
+  }).map(([kind, text]) => [inMarket(kind, key), text]);
+}
+
+/** A copy would keep the original's prices abroad, unseen, when it gets a new price at home. It only stays out of the same markets.
+ * @param {Variant} variant @returns {Variant} */
+const withoutMarketPrices = (variant) => ({
+  ...variant,
+  markets: Object.fromEntries(
+    Object.entries(variant.markets ?? {}).map(([key, own]) => [
+      key,
+      { ...own, regular_price: undefined, sale: undefined },
+    ]),
+  ),
+});
+
+/** @param {Schemas["Sale"] | null} sale @param {number} [decimals] */
+const saleCells = (sale, decimals) => ({
+  sale_price: toMajor(sale?.price, decimals),
   sale_starts_at: toLocal(sale?.starts_at),
   sale_ends_at: toLocal(sale?.ends_at),
 });
 
-/** The label of each cell. @type {Values} */
+/** Names a market's cell, or the shop's own without a market. @param {string} kind @param {string | undefined} market */
+export const inMarket = (kind, market) => (market ? `${kind}:${market}` : kind);
+
+/** @param {string} cell @returns {{ kind: string, market?: string }} */
+export function parseCell(cell) {
+  const [kind, market] = cell.split("/")[0].split(":");
+  return { kind, market };
+}
+
+/** Returns "Regular price", or "Regular price (us)". @param {string} cell */
+export function cellLabel(cell) {
+  const { kind, market } = parseCell(cell);
+  const label = LABELS[kind] ?? cell;
+  return market ? `${label} (${market})` : label;
+}
+
+/** The label of each kind of cell. @type {Values} */
 export const LABELS = {
   name: "Name",
   description: "Description",

@@ -1,11 +1,11 @@
 // The images of a product, and the choice of those that show a variant. Like every other change on the page, they wait for Save.
-import { api, can, send } from "../../../lib/api.js";
+import { api, can, send, unlessMissing } from "../../../lib/api.js";
 import { fill, h } from "../../../lib/dom.js";
 import { field, formDialog, input, select } from "../../../lib/forms.js";
 import { framed, thumbnail } from "../../../lib/thumbnail.js";
 import { button, card, explain, toastError } from "../../../lib/ui.js";
 import { acceptFiles, filePicker } from "../files.js";
-import { loadProduct, someOf, unlessMissing } from "../product.js";
+import { loadProduct, someOf } from "../product.js";
 import { follow } from "./controls.js";
 import { toAcceptedFormat } from "./convert.js";
 import { imageIds } from "./draft.js";

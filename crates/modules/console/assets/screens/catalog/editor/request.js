@@ -3,7 +3,7 @@ import { can, Problem } from "../../../lib/api.js";
 import { toLocal } from "../../../lib/forms.js";
 import { amountIn, integerIn } from "../../../lib/numbers.js";
 import { datesIn, hasEnded, isSameSale } from "../sale.js";
-import { imageIds, valuesOf } from "./draft.js";
+import { imageIds, inMarket, MARKET_CELLS, valuesOf } from "./draft.js";
 import { isCounted } from "./variants.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
@@ -12,6 +12,8 @@ import { isCounted } from "./variants.js";
 /** @typedef {Record<"attributes" | "private_attributes", { read(): Fields }>} Editors */
 /** @typedef {{ row?: Row, cell: string, message: string }} Mistake Without a row, it is about a field of the product. */
 /** @typedef {{ row: Row, after: Fields, patch: Fields }} Entry */
+/** @typedef {{ regular_price?: number | null, sale?: Schemas["Sale"] | null, enabled?: boolean }} Prices */
+/** @typedef {{ cells: Values, stored?: Prices, origin?: Prices }} PriceRow A row, or its part for one market. */
 /** @typedef {ReturnType<typeof toRequest>} Request */
 
 /** Returns the product's fields after the edit and their patch, the same for each variant that remains, and the cells that cannot be read.
@@ -35,6 +37,7 @@ export function toRequest(draft, editors) {
     entryOf(draft, row, index, mistakes),
   );
   checkSaleDates(draft, mistakes);
+  for (const { key } of draft.markets) checkSaleDates(draft, mistakes, key);
   // The server would take a new variant with a known SKU for a change of the stored one.
   const skus = new Set();
   for (const { row, after } of entries) {
@@ -99,6 +102,14 @@ function entryOf(draft, row, index, mistakes) {
   // A sale is written as a whole, so that it never mixes with the dates of another one.
   const sale = saleOf(row, attempt);
   if (!isSameSale(sale, stored?.sale)) patch.sale = sale;
+  /** @type {Fields} */
+  const markets = {};
+  for (const market of draft.markets) {
+    const own = marketEntryOf(row, market, attempt);
+    markets[market.key] = own.after;
+    if (Object.keys(own.patch).length > 0)
+      patch.markets = { ...patch.markets, [market.key]: own.patch };
+  }
   const stock = countOf(row, attempt);
   if (stock) patch.stock = stock;
   if (draft.isCopy && origin) {
@@ -110,25 +121,55 @@ function entryOf(draft, row, index, mistakes) {
       private_attributes,
     });
   }
-  return { row, after: { ...after, sale }, patch };
+  return { row, after: { ...after, sale, markets }, patch };
 }
 
-/** @param {Draft} draft @param {Mistake[]} mistakes */
-function checkSaleDates(draft, mistakes) {
-  const withoutPrice = draft.kept.filter(
-    ({ cells }) => !cells.sale_price.trim(),
-  );
+/** Returns a row's part for one market, whose cells are named like the shop's own. @param {Row} row @param {string} market
+ * @returns {PriceRow} */
+const partFor = ({ cells, stored, origin }, market) => ({
+  cells: Object.fromEntries(
+    MARKET_CELLS.map((kind) => [kind, cells[inMarket(kind, market)]]),
+  ),
+  stored: stored?.markets?.[market],
+  origin: origin?.markets?.[market],
+});
+
+/** @param {Row} row @param {import("../../../lib/shop.js").Market} market @param {Attempt} attemptCell */
+function marketEntryOf(row, { key, decimals }, attemptCell) {
+  /** @type {Attempt} */
+  const attempt = (kind, read) => attemptCell(inMarket(kind, key), read);
+  const part = partFor(row, key);
+  const { cells, stored } = part;
+  const after = {
+    regular_price:
+      optionalIn(cells, "regular_price") &&
+      attempt("regular_price", () =>
+        amountIn(cells, "regular_price", decimals),
+      ),
+    enabled: cells.enabled === "true",
+  };
+  const patch = patchOf({ enabled: true, ...stored }, after);
+  const sale = saleOf(part, attempt, decimals);
+  if (!isSameSale(sale, stored?.sale)) patch.sale = sale;
+  return { after: { ...after, sale }, patch };
+}
+
+/** @param {Draft} draft @param {Mistake[]} mistakes @param {string} [market] */
+function checkSaleDates(draft, mistakes, market) {
+  const cell = inMarket("sale_price", market);
+  const withoutPrice = draft.kept.filter(({ cells }) => !cells[cell].trim());
   const hasCommonDates = ["sale_starts_at", "sale_ends_at"].every(
-    (cell) => draft.common(cell) !== undefined,
+    (kind) => draft.common(inMarket(kind, market)) !== undefined,
   );
   // A date that all variants share is meant for those with a sale price.
   if (hasCommonDates && withoutPrice.length < draft.kept.length) return;
-  for (const row of withoutPrice.filter(hasNewDates))
-    mistakes.push({
-      row,
-      cell: "sale_price",
-      message: "is needed for a sale with dates",
-    });
+  for (const row of withoutPrice)
+    if (hasNewDates(market ? partFor(row, market) : row))
+      mistakes.push({
+        row,
+        cell,
+        message: "is needed for a sale with dates",
+      });
 }
 
 /** @param {Draft} draft */
@@ -187,18 +228,19 @@ function categoriesIn({ category, further_categories }) {
   return [...new Set(keys.filter(Boolean))];
 }
 
-/** @param {Row} row @param {Attempt} attempt @returns {Schemas["Sale"] | null} */
-function saleOf({ cells, stored, origin }, attempt) {
+/** @param {PriceRow} row @param {Attempt} attempt @param {number} [decimals] @returns {Schemas["Sale"] | null} */
+function saleOf({ cells, stored, origin }, attempt, decimals) {
   const before = stored?.sale ?? null;
   // The cells of an ended sale are empty, so that is no request to remove it.
   if (!cells.sale_price.trim()) return hasEnded(before) ? before : null;
   return {
-    price: attempt("sale_price", () => amountIn(cells, "sale_price")) ?? 0,
+    price:
+      attempt("sale_price", () => amountIn(cells, "sale_price", decimals)) ?? 0,
     ...attempt("sale_ends_at", () => datesIn(cells, origin?.sale)),
   };
 }
 
-/** Tells whether the user has typed a date for the sale. @param {Row} row */
+/** Tells whether the user has typed a date for the sale. @param {PriceRow} row */
 const hasNewDates = ({ cells, origin }) =>
   !["", toLocal(origin?.sale?.starts_at)].includes(cells.sale_starts_at) ||
   !["", toLocal(origin?.sale?.ends_at)].includes(cells.sale_ends_at);

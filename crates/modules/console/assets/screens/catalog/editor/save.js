@@ -1,5 +1,5 @@
 // Saves the draft with one request, and leads each refusal back to the control that can resolve it.
-import { api, etagOf, Problem } from "../../../lib/api.js";
+import { api, etagOf, Problem, unlessMissing } from "../../../lib/api.js";
 import { h } from "../../../lib/dom.js";
 import { number, plural } from "../../../lib/format.js";
 import { formDialog } from "../../../lib/forms.js";
@@ -8,11 +8,10 @@ import {
   loadProduct,
   someOf,
   unitsToWriteOff,
-  unlessMissing,
   variantName,
 } from "../product.js";
 import { mayOverwrite } from "./conflict.js";
-import { LABELS } from "./draft.js";
+import { cellLabel, inMarket, parseCell } from "./draft.js";
 import { toRequest } from "./request.js";
 import { hasVariants } from "./variants.js";
 
@@ -37,14 +36,16 @@ export function saver(draft, editors, reveal) {
         draft.common(cell) !== undefined;
       return hasVariants(draft) && !isShared ? row : undefined;
     }
-    const first = mistakes.find(rowOf);
+    const first = mistakes.find(
+      (mistake) => rowOf(mistake) || parseCell(mistake.cell).market,
+    );
     if (first?.row) reveal(first.row, first.cell);
     const errors = mistakes.map((mistake) => {
       const { cell, message } = mistake;
       const row = rowOf(mistake);
       const name = row ? `row/${row.key}/${cell}` : cell;
-      const label = LABELS[cell.split("/")[0]] ?? cell;
-      // A cell on another page of the table is named in the summary.
+      const label = cellLabel(cell);
+      // A cell on another page of the table, or in another market, is named in the summary.
       const hasControl = document.getElementsByName(name).length > 0;
       return {
         pointer: `/${hasControl ? name : row ? `${label} of ${draft.label(row)}` : label}`,
@@ -214,12 +215,13 @@ function mistakesOf(error, draft, entries, isUnknown) {
       },
     );
   return error.errors.map(({ pointer, message }) => {
-    const [, index, path] = /^\/variants\/(\d+)\/(.*)/.exec(pointer) ?? [];
+    const [, index, market, path] =
+      /^\/variants\/(\d+)\/(?:markets\/([^/]+)\/)?(.*)/.exec(pointer) ?? [];
     if (index) {
       const { row, patch } = entries[Number(index)];
       const cell = path.startsWith("stock")
         ? `quantity/${patch.stock?.location}`
-        : path.replace(/^sale\//, "sale_");
+        : inMarket(path.replace(/^sale\//, "sale_"), market);
       return { row, cell, message };
     }
     if (!pointer.startsWith("/categories"))

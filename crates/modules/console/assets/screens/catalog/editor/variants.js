@@ -1,4 +1,4 @@
-// The table of variants on the product page. Enter moves to the cell below, so a column can be typed or scanned from top to bottom.
+// The tables of variants on the product page. Enter moves to the cell below, so a column can be typed or scanned from top to bottom.
 import { can } from "../../../lib/api.js";
 import { fill, h } from "../../../lib/dom.js";
 import { number, plural } from "../../../lib/format.js";
@@ -6,8 +6,14 @@ import { checkbox, dateInput, input, select } from "../../../lib/forms.js";
 import { amountInput, integerInput } from "../../../lib/numbers.js";
 import { badge, button } from "../../../lib/ui.js";
 import { pasteColumn } from "../paste.js";
-import { follow, FOR_SALE, lockForReaders } from "./controls.js";
-import { LABELS, MAX_VARIANTS, setCell } from "./draft.js";
+import { follow, FOR_SALE, lockForReaders, showCurrency } from "./controls.js";
+import {
+  cellLabel,
+  LABELS,
+  MAX_VARIANTS,
+  parseCell,
+  setCell,
+} from "./draft.js";
 import { pickPhotos, preview } from "./media.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
@@ -51,8 +57,10 @@ export const isCounted = ({ cells, origin }) =>
 export const hasQuantity = (draft) =>
   can("catalog:write") && can("stock:read") && draft.kept.some(isCounted);
 
-/** @param {Draft} draft @param {() => string} quantityCell The cell for the chosen location. */
-export function variantTable(draft, quantityCell) {
+/** @param {Draft} draft
+ * @param {{ columns: () => string[], isMain?: boolean, placeholder?: (row: Row, cell: string) => string }} layout Only the main table has
+ *   images and further columns, and adds or removes variants. */
+export function variantTable(draft, { columns, isMain, placeholder }) {
   const element = h("div", { class: "stack" });
   // A page that cannot be edited has no buttons, so it cannot turn pages.
   const size = can("catalog:write") ? PAGE_SIZE : MAX_VARIANTS;
@@ -68,18 +76,10 @@ export function variantTable(draft, quantityCell) {
       render();
     },
   });
-  const columns = () => [
-    "sku",
-    "regular_price",
-    "sale_price",
-    "barcode",
-    ...(hasQuantity(draft) ? [quantityCell()] : []),
-    ...(showsAll ? MORE_COLUMNS : []),
-  ];
 
   /** @param {Row} row @param {string} cell */
   function control(row, cell) {
-    const [kind] = cell.split("/");
+    const { kind } = parseCell(cell);
     if (kind === "quantity" && !isCounted(row))
       return h("td", { class: "muted" }, "–");
     const control = CONTROLS[kind](`row/${row.key}/${cell}`);
@@ -96,14 +96,14 @@ export function variantTable(draft, quantityCell) {
     }
     control.onblur = show;
     updates.push(() => {
-      control.ariaLabel = `${LABELS[kind]} of ${draft.label(row)}`;
+      control.ariaLabel = `${cellLabel(cell)} of ${draft.label(row)}`;
+      if (placeholder && control.type === "text")
+        control.setAttribute("placeholder", placeholder(row, cell));
       if (control !== document.activeElement) show();
     });
-    return h(
-      "td",
-      { class: kind, "data-label": LABELS[kind] },
-      h("div", { class: "field" }, control),
-    );
+    const field = h("div", { class: "field" }, control);
+    showCurrency(control, cell);
+    return h("td", { class: kind, "data-label": LABELS[kind] }, field);
   }
 
   /** Fills the column from this row downward, also on the following pages. @param {ClipboardEvent} event @param {Row} row @param {string} cell */
@@ -166,14 +166,14 @@ export function variantTable(draft, quantityCell) {
       h(
         "th",
         { scope: "row" },
-        draft.photos.length > 0 && !row.isRemoved && photoButton(row),
+        isMain && draft.photos.length > 0 && !row.isRemoved && photoButton(row),
         name,
         isAdded && badge("New", "info"),
       ),
       row.isRemoved
         ? h("td", { colspan: cells.length, class: "muted" }, fate)
         : cells.map((cell) => control(row, cell)),
-      h("td", { class: "actions" }, action),
+      isMain && h("td", { class: "actions" }, action),
     );
   }
 
@@ -182,15 +182,17 @@ export function variantTable(draft, quantityCell) {
     element.hidden = !hasVariants(draft);
     if (element.hidden) return void fill(element);
     if (first >= draft.rows.length) first = 0;
-    const [cells, { missing }] = [columns(), draft];
+    const cells = [...columns(), ...(isMain && showsAll ? MORE_COLUMNS : [])];
+    const { missing } = draft;
     const head = h(
       "tr",
       {},
       h("th", { scope: "col" }, "Variant"),
       cells.map((cell) =>
-        h("th", { scope: "col" }, LABELS[cell.split("/")[0]]),
+        h("th", { scope: "col" }, LABELS[parseCell(cell).kind]),
       ),
-      h("th", { scope: "col", class: "actions" }, h("span", {}, "Actions")),
+      isMain &&
+        h("th", { scope: "col", class: "actions" }, h("span", {}, "Actions")),
     );
     const body = draft.rows
       .slice(first, first + size)
@@ -211,22 +213,23 @@ export function variantTable(draft, quantityCell) {
         ),
       ),
       draft.rows.length > size && pager(first, draft.rows.length, turn),
-      h(
-        "div",
-        { class: "row" },
+      isMain &&
         h(
-          "span",
-          { class: "muted grow" },
-          plural(draft.kept.length, "variant"),
-        ),
-        missing > 0 &&
-          button(
-            `Add ${plural(missing, "missing combination")}`,
-            () => draft.addMissing(),
-            { small: true },
+          "div",
+          { class: "row" },
+          h(
+            "span",
+            { class: "muted grow" },
+            plural(draft.kept.length, "variant"),
           ),
-        more,
-      ),
+          missing > 0 &&
+            button(
+              `Add ${plural(missing, "missing combination")}`,
+              () => draft.addMissing(),
+              { small: true },
+            ),
+          more,
+        ),
     );
     for (const update of updates) update();
   }

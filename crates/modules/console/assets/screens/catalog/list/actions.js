@@ -4,6 +4,7 @@ import { h } from "../../../lib/dom.js";
 import { plural } from "../../../lib/format.js";
 import { dateInput, field, select } from "../../../lib/forms.js";
 import { amountIn, amountInput, percentageIn } from "../../../lib/numbers.js";
+import { currencyOf, marketChoices, shop } from "../../../lib/shop.js";
 import { notice, region } from "../../../lib/ui.js";
 import { productsById, STATUSES, unitsOf } from "../product.js";
 import { datesIn } from "../sale.js";
@@ -26,16 +27,48 @@ const changeVariants = ({ changed_variants }) =>
 /** @type {Task["label"]} */
 const changeProducts = ({ changed }) => `Change ${plural(changed, "product")}`;
 
+/** A shop without markets gets no field. @param {string} [hint] @param {string} [none] Names the choice of no market. */
+const marketField = (
+  hint,
+  none = `Your shop’s own prices (${shop.currency})`,
+) =>
+  shop.markets.length > 0 &&
+  field("Market", select("market", { "": none, ...marketChoices() }, ""), hint);
+
+/** @param {Values} values */
+const marketIn = (values) => values.market || undefined;
+
+/** @type {Action} */
+const SET_ENABLED = {
+  title: "Start or stop selling",
+  label: changeVariants,
+  hint: "This sets “For sale” on all variants. Customers in a market can buy a variant only if it is for sale both there and in your whole shop.",
+  controls: () =>
+    h(
+      "div",
+      { class: "columns" },
+      marketField(undefined, "Your whole shop"),
+      field("For sale", select("enabled", { false: "No", true: "Yes" })),
+    ),
+  operation: (values) => ({
+    type: "set_enabled",
+    enabled: values.enabled === "true",
+    market: marketIn(values),
+  }),
+};
+
 /** @type {Task["operation"]} */
 function priceOperation(values) {
+  const market = marketIn(values);
   const sign = values.change.startsWith("-") ? -1 : 1;
   if (values.change.endsWith("%")) {
     const percentage = percentageIn(values, "value", sign < 0 ? 100 : Infinity);
-    return { type: "scale_price", basis_points: sign * percentage };
+    return { type: "scale_price", basis_points: sign * percentage, market };
   }
   return {
     type: values.change === "=" ? "set_price" : "add_to_price",
-    amount: sign * amountIn(values, "value"),
+    amount: sign * amountIn(values, "value", currencyOf(market)?.decimals),
+    market,
   };
 }
 
@@ -68,7 +101,10 @@ export const actions = (tree) => [
     title: "Change prices",
     label: changeVariants,
     hint: "This changes the regular price. A sale keeps its own price.",
-    controls: () =>
+    controls: () => [
+      marketField(
+        "Amounts are in its currency. In a market, increases and decreases skip converted prices, which keep following the rate.",
+      ),
       h(
         "div",
         { class: "columns" },
@@ -78,6 +114,7 @@ export const actions = (tree) => [
           amountInput("value", { required: true, autofocus: true }),
         ),
       ),
+    ],
     operation: priceOperation,
   },
   {
@@ -85,9 +122,14 @@ export const actions = (tree) => [
     label: changeVariants,
     hint: "The discount applies to the regular price. The new sale replaces one that is running or scheduled.",
     controls: () => [
+      marketField(),
       field(
         "Discount in percent",
-        amountInput("value", { required: true, class: "short" }),
+        amountInput("value", {
+          required: true,
+          autofocus: true,
+          class: "short",
+        }),
       ),
       h(
         "div",
@@ -108,14 +150,17 @@ export const actions = (tree) => [
       type: "start_sale",
       basis_points: percentageIn(values, "value", 100),
       ...datesIn(values),
+      market: marketIn(values),
     }),
   },
   {
     title: "End the sale",
     label: changeVariants,
     hint: "Customers pay the regular price again. This also cancels a scheduled sale.",
-    operation: () => ({ type: "end_sale" }),
+    controls: () => marketField(),
+    operation: (values) => ({ type: "end_sale", market: marketIn(values) }),
   },
+  ...(shop.markets.length > 0 ? [SET_ENABLED] : []),
   {
     title: "Set status",
     label: changeProducts,
@@ -164,7 +209,8 @@ export const actions = (tree) => [
   },
 ];
 
-/** Returns the ids of the products that an action has skipped, unless they are deleted. @param {string} id @param {AbortSignal} signal */
+/** Returns the ids of the products that an action has skipped, unless they are deleted. It leaves out those with converted prices too,
+ * because their other variants may have changed. @param {string} id @param {AbortSignal} signal */
 export async function skippedProducts(id, signal) {
   const ids = new Set();
   /** @type {Query} */
@@ -176,7 +222,8 @@ export async function skippedProducts(id, signal) {
       signal,
     });
     for (const { product_id, reason } of page.items)
-      if (reason !== "missing") ids.add(product_id);
+      if (reason !== "missing" && reason !== "no_own_price")
+        ids.add(product_id);
     query.cursor = page.next_cursor;
   } while (query.cursor);
   return ids;
