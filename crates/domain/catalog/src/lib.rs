@@ -54,7 +54,9 @@ pub use model::*;
 pub use pages::{PageContent, PartialPage, SKUS_OF_PRODUCTS};
 pub use popularity::View;
 pub use precondition::Precondition;
-pub use prices::{PartialPriorPrice, PriceChange, PriceHistory, PriorPrices};
+pub use prices::{
+    PartialPriorPrice, PriceChange, PriceHistory, PriceTimeline, PriorPrice, PriorPrices,
+};
 pub use query::{
     DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_LIST_BYTES, MAX_PAGE_BYTES, Page, Sort, VariantQuery,
     sort_key,

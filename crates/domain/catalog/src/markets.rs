@@ -1,5 +1,6 @@
 //! The stored markets. A shop has so few that they are always read together.
 
+mod former;
 mod put;
 
 use std::sync::Arc;
@@ -67,6 +68,7 @@ pub(crate) fn read_market(row: &Row<'_>) -> Result<Market, StoreError> {
         fields: read_fields(row)?,
         version: row.get("version")?,
         updated_at: row.time("updated_at")?,
+        former: Vec::new(),
     })
 }
 

@@ -49,6 +49,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "market_sales",
             sql: include_str!("../migrations/sqlite/0009_market_sales.sql"),
         },
+        Migration {
+            version: 10,
+            name: "former_market_entries",
+            sql: include_str!("../migrations/sqlite/0010_former_market_entries.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -95,6 +100,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 9,
             name: "market_sales",
             sql: include_str!("../migrations/postgres/0009_market_sales.sql"),
+        },
+        Migration {
+            version: 10,
+            name: "former_market_entries",
+            sql: include_str!("../migrations/postgres/0010_former_market_entries.sql"),
         },
     ],
 };

@@ -29,8 +29,8 @@ pub use image::{
 };
 pub use inbox::{InboxFile, InboxOrigin, InboxPlace};
 pub use market::{
-    Market, MarketEntries, MarketEntry, MarketFields, MarketPrice, MarketStatus, Rate, Rounding,
-    ShopPrice,
+    FormerMarket, Market, MarketEntries, MarketEntry, MarketFields, MarketPrice, MarketStatus,
+    Rate, Rounding, ShopPrice,
 };
 pub use options::{OptionValues, ProductOption, arrange_options};
 pub use price::{LAST_TIME, Money, Price, PriceRange, Sale, amount_at};

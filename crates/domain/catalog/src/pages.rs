@@ -89,7 +89,7 @@ impl Catalog {
                 .and_then(|main| paths.get(main).cloned()),
             prior: former
                 .as_ref()
-                .map(|former| former.prior_prices(&product.variants)),
+                .and_then(|former| former.prior_prices(&product.variants)),
             product: self.published(product),
         };
         let pages = products.into_iter().map(|product| product.map(page));
@@ -97,7 +97,7 @@ impl Catalog {
     }
 
     /// Reads the missing parts of a page. After [`Catalog::pages_with`], this needs a query only if the main category has changed during
-    /// the flight, or if its products have thousands of former prices.
+    /// the flight, if its products have thousands of former prices, or for a sale in a shop with markets.
     ///
     /// # Errors
     /// [`CatalogError::Unreadable`].

@@ -168,6 +168,7 @@ fn lookups() -> Vec<Case> {
         (&prices::REPRICE, vec![], "variants_by_product"),
         (&prices::history::FORMER, vec![], "variant_id"),
         (&prices::prior::PERIODS, vec![], "variant_id"),
+        (&prices::timeline::read::REPLACED, vec![], "variant_id"),
         (&popularity::SET, vec![], "products"),
         (&popularity::PRUNE, vec![], "product_id"),
         (&popularity::RECENT, vec![], "product_id"),
@@ -262,6 +263,7 @@ async fn check_on_postgres(database: &Database, mut cases: Vec<Case>) {
                 " changes",
                 " run_items",
                 " publications",
+                " former_market_entries",
             ];
             if step.contains("Scan") && tables.iter().any(|table| step.contains(table)) {
                 let next = steps.get(at + 1);

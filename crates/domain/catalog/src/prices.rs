@@ -6,6 +6,7 @@
 
 pub(crate) mod history;
 pub(crate) mod prior;
+pub(crate) mod timeline;
 
 use futures_util::future::BoxFuture;
 use stanchion_kernel::{Timestamp, Uuid};
@@ -13,7 +14,8 @@ use stanchion_store::query::{Query, Row};
 use stanchion_store::{Statement, StoreError};
 
 pub use history::{PriceChange, PriceHistory};
-pub use prior::{PartialPriorPrice, PriorPrices};
+pub use prior::{PartialPriorPrice, PriorPrice, PriorPrices};
+pub use timeline::PriceTimeline;
 
 use crate::model::currency;
 use crate::row::read_id;

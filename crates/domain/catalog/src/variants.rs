@@ -152,8 +152,9 @@ impl Catalog {
             None => None,
         };
         let priced = PricedVariants {
-            prior: former
-                .map(|former| former.prior_prices(variants.iter().map(|found| &found.variant))),
+            prior: former.and_then(|former| {
+                former.prior_prices(variants.iter().map(|found| &found.variant))
+            }),
             variants: in_order(&variants, skus),
         };
         Ok((priced, responses.all(also)?))

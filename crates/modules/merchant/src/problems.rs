@@ -24,8 +24,10 @@ problem_sets! {
         ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,
         ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT, ProblemKind::VALIDATION, ShopProblem::PRODUCT_UNREADABLE,
     ];
-    /// Problems of reading the history of a price, a product or an action.
+    /// Problems of reading the history of a product or an action.
     HistoryProblems = [ProblemKind::NOT_FOUND, ProblemKind::INVALID_CURSOR];
+    /// Problems of listing a variant's prices.
+    PriceHistoryProblems = [ProblemKind::NOT_FOUND, ProblemKind::INVALID_CURSOR, ShopProblem::UNKNOWN_MARKET];
     /// Problems of getting or canceling an action.
     ActionProblems = [ProblemKind::NOT_FOUND];
     /// Problems of previewing a bulk change or an undo.

@@ -28,6 +28,30 @@ pub struct Market {
     pub version: i64,
     /// Time of the change to this version.
     pub updated_at: Timestamp,
+    /// The versions before this one, oldest first. Only past prices need them, so they are empty unless the market comes from
+    /// [`Catalog::with_former_values`](crate::Catalog::with_former_values).
+    pub former: Vec<FormerMarket>,
+}
+
+/// A version of a market that has been replaced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FormerMarket {
+    /// Its fields.
+    pub fields: MarketFields,
+    /// Time of the change to this version.
+    pub since: Timestamp,
+}
+
+impl Market {
+    /// Returns the fields that applied just before a time, and since when; `None` if no version that old is known.
+    pub(crate) fn fields_before(&self, time: Timestamp) -> Option<(Timestamp, &MarketFields)> {
+        if self.updated_at < time {
+            return Some((self.updated_at, &self.fields));
+        }
+        let started = self.former.partition_point(|former| former.since < time);
+        let former = self.former[..started].last()?;
+        Some((former.since, &former.fields))
+    }
 }
 
 /// A country or a group of customers with its own prices.

@@ -12,9 +12,10 @@ use stanchion_store::{Statement, StoreError};
 use utoipa::ToSchema;
 
 use crate::model::price::amount_at;
+use crate::query::fingerprint;
 use crate::row::read_sale;
 use crate::sql::statement;
-use crate::{Catalog, CatalogError, Money, Sale};
+use crate::{Catalog, CatalogError, LAST_TIME, Market, Money, Sale};
 
 static PRESENT: Statement = statement(
     "variant_prices",
@@ -25,6 +26,8 @@ pub(crate) static FORMER: Statement =
     statement("variant_former_prices", include_str!("former.sql"));
 /// Number of former periods that a page reads. Each has at most three changes.
 const PERIODS: u16 = 100;
+/// Number of changes on a page of a market's prices.
+const MARKET_CHANGES: usize = 300;
 pub(super) const TICK: Duration = Duration::from_micros(1);
 
 /// A page of a variant's price history.
@@ -39,7 +42,7 @@ pub struct PriceHistory {
 /// A change of the price that shoppers pay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct PriceChange {
-    /// Time of the edit, or of the start or end of a sale.
+    /// Time of the edit, of the start or end of a sale, or of the change to the market.
     #[schema(value_type = String, format = DateTime)]
     pub changed_at: Timestamp,
     /// The price from then on.
@@ -73,9 +76,7 @@ impl Catalog {
         id: Uuid,
         cursor: Option<&str>,
     ) -> Result<PriceHistory, CatalogError> {
-        let present = PRESENT.query().bind(id);
-        let present = present.read(&self.store, Present::read).await?.pop();
-        let present = present.ok_or(CatalogError::NotFound)?;
+        let present = self.present_prices(id).await?;
         let (mut periods, until) = match self.read_cursor::<Timestamp>(id.as_bytes(), cursor)? {
             Some(until) => (Vec::new(), until),
             // An edit may have followed since the variant was read.
@@ -104,6 +105,50 @@ impl Catalog {
                 .collect(),
             next_cursor,
         })
+    }
+
+    /// Like [`Catalog::price_history`], in a market and in its currency. A time in which the variant had no price there has no item.
+    pub async fn market_price_history(
+        &self,
+        id: Uuid,
+        market: &Market,
+        cursor: Option<&str>,
+    ) -> Result<PriceHistory, CatalogError> {
+        let found = self.variant(id).await?.ok_or(CatalogError::NotFound)?;
+        // Without its entries, the variant would seem to have converted prices.
+        if found.is_unreadable
+            && let Some(product) = self.product(found.variant.product_id).await?
+        {
+            self.check_readable(&product)?;
+        }
+        let present = self.present_prices(id).await?;
+        let fingerprint = fingerprint(&(id, &market.key));
+        let until = self.read_cursor::<Timestamp>(&fingerprint, cursor)?;
+        let mut variant = found.variant;
+        variant.reprice(present.period.until.saturating_sub(TICK));
+        let market = self.with_former_values(market).await?;
+        let timeline = self.whole_timeline(&variant, present.created_at).await?;
+        let items: Vec<PriceChange> = timeline
+            .changes(&market, &present.currency, until.unwrap_or(LAST_TIME))
+            .take(MARKET_CHANGES)
+            .map(|(changed_at, amount)| PriceChange {
+                changed_at,
+                price: Money::new(amount, &market.fields.currency),
+            })
+            .collect();
+        let next_cursor = items
+            .get(MARKET_CHANGES - 1)
+            .map(|last| self.cursors.write(&fingerprint, &last.changed_at));
+        Ok(PriceHistory { items, next_cursor })
+    }
+
+    async fn present_prices(&self, id: Uuid) -> Result<Present, CatalogError> {
+        let mut rows = PRESENT
+            .query()
+            .bind(id)
+            .read(&self.store, Present::read)
+            .await?;
+        rows.pop().ok_or(CatalogError::NotFound)
     }
 }
 

@@ -4,7 +4,7 @@
 //! older release has made the change.
 //!
 //! The 30 days end when the sale begins, and not now. So the result changes only together with the product's version, and caches and the
-//! search index can keep it like any other field.
+//! search index can keep it like any other field. That does not hold in a market, for which they keep a [`PriceTimeline`].
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -19,12 +19,13 @@ use stanchion_store::{Statement, StoreError};
 use utoipa::ToSchema;
 
 use super::history::{Period, TICK};
+use super::timeline::read::PublicVariant;
 use crate::sql::{json, statement};
-use crate::{Catalog, LAST_TIME, Money, Product, Variant};
+use crate::{Catalog, LAST_TIME, Market, Money, PriceTimeline, Product, Variant};
 
-const WINDOW: Duration = Duration::from_hours(30 * 24);
+pub(super) const WINDOW: Duration = Duration::from_hours(30 * 24);
 /// Number of former prices at which a read gives up. A build without optimizations needs seconds to read that many.
-const MAX_PERIODS: u16 = if cfg!(test) { 100 } else { 50_000 };
+pub(super) const MAX_PERIODS: u16 = if cfg!(test) { 100 } else { 50_000 };
 /// The same for a flight, in which other products would have to wait for them.
 const MAX_FLIGHT_PERIODS: u16 = MAX_PERIODS / 10;
 
@@ -35,6 +36,16 @@ pub(crate) static PERIODS: Statement = statement("variant_prior_prices", include
 pub struct PriorPrices {
     complete: HashMap<Uuid, Money>,
     partial: HashMap<Uuid, PartialPriorPrice>,
+    timelines: HashMap<Uuid, PriceTimeline>,
+}
+
+/// A variant's prior price in a market.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PriorPrice {
+    /// Shoppers have been able to buy it since 30 days before its sale.
+    Complete(Money),
+    /// They could buy it for only a part of that time.
+    Partial(PartialPriorPrice),
 }
 
 /// The lowest price at which a variant could be bought before its sale, if it was public for only a part of those 30 days.
@@ -58,6 +69,7 @@ struct Found {
     created_at: Timestamp,
     own: Publication,
     product: Publication,
+    shop_has_markets: bool,
     period: Option<Period>,
 }
 
@@ -74,6 +86,24 @@ struct Lowest {
     since: Timestamp,
 }
 
+impl PriorPrice {
+    /// Returns the price if it covers all 30 days.
+    pub fn complete(&self) -> Option<Money> {
+        match self {
+            Self::Complete(price) => Some(price.clone()),
+            Self::Partial(_) => None,
+        }
+    }
+
+    /// Returns the price if it covers only a part of the 30 days.
+    pub fn partial(&self) -> Option<PartialPriorPrice> {
+        match self {
+            Self::Complete(_) => None,
+            Self::Partial(price) => Some(price.clone()),
+        }
+    }
+}
+
 impl PriorPrices {
     /// Returns the lowest price of the 30 days before a variant's sale, if the variant has been public since the start of those days.
     pub fn complete(&self, variant: Uuid) -> Option<Money> {
@@ -83,6 +113,21 @@ impl PriorPrices {
     /// Returns the substitute for a variant that has no [complete](PriorPrices::complete) prior price.
     pub fn partial(&self, variant: Uuid) -> Option<PartialPriorPrice> {
         self.partial.get(&variant).cloned()
+    }
+
+    /// Returns the timeline of a variant that may be on sale in a market, even in one that does not exist yet.
+    pub fn timeline(&self, variant: Uuid) -> Option<&PriceTimeline> {
+        self.timelines.get(&variant)
+    }
+
+    /// Returns a variant's [prior price in a market](PriceTimeline::prior_price).
+    pub fn in_market(
+        &self,
+        variant: Uuid,
+        market: &Market,
+        shop_currency: &str,
+    ) -> Option<PriorPrice> {
+        self.timeline(variant)?.prior_price(market, shop_currency)
     }
 
     fn add(&mut self, variant: &Variant, rows: &[Found]) {
@@ -145,6 +190,7 @@ impl Catalog {
             let own = self.prior_prices(product.variants.iter().collect()).await?;
             prices.complete.extend(own.complete);
             prices.partial.extend(own.partial);
+            prices.timelines.extend(own.timelines);
         }
         Ok(prices)
     }
@@ -154,7 +200,7 @@ impl Catalog {
         &self,
         mut variants: Vec<&Variant>,
     ) -> Result<Option<PriorPrices>, StoreError> {
-        variants.retain(|variant| variant.current_sale().is_some());
+        variants.retain(|variant| variant.current_sale().is_some() || has_own_sale(variant));
         if variants.is_empty() {
             return Ok(Some(PriorPrices::default()));
         }
@@ -168,7 +214,15 @@ impl Catalog {
         if rows.len() == usize::from(MAX_PERIODS) {
             return Ok(None);
         }
-        Ok(Some(FormerPrices::new(rows).prior_prices(variants)))
+        let former = FormerPrices::new(rows);
+        if let Some(prices) = former.prior_prices(variants.iter().copied()) {
+            return Ok(Some(prices));
+        }
+        let timelines = self.timelines(former.public_variants(&variants)).await?;
+        Ok(timelines.map(|timelines| PriorPrices {
+            timelines,
+            ..former.in_shop(&variants)
+        }))
     }
 }
 
@@ -200,11 +254,52 @@ impl FormerPrices {
         Self(by_variant)
     }
 
-    /// Derives the prior prices of those variants that are on sale.
+    /// Derives the prior prices of those variants that are on sale; `None` if their timelines need another read.
     pub(crate) fn prior_prices<'a>(
         &self,
         variants: impl IntoIterator<Item = &'a Variant>,
-    ) -> PriorPrices {
+    ) -> Option<PriorPrices> {
+        let mut on_sale = Vec::new();
+        for variant in variants {
+            if has_own_sale(variant) {
+                return None;
+            }
+            if variant.current_sale().is_some() {
+                on_sale.push(variant);
+            }
+        }
+        let any_row = self.0.values().flatten().next();
+        if !on_sale.is_empty() && any_row.is_some_and(|row| row.shop_has_markets) {
+            return None;
+        }
+        let timelines = self
+            .public_variants(&on_sale)
+            .into_iter()
+            .map(|public| (public.variant.id, public.present_timeline()))
+            .collect();
+        Some(PriorPrices {
+            timelines,
+            ..self.in_shop(&on_sale)
+        })
+    }
+
+    /// Returns those variants that are public, and have not been edited since the caller read them.
+    fn public_variants<'a>(&self, variants: &[&'a Variant]) -> Vec<PublicVariant<'a>> {
+        variants
+            .iter()
+            .filter_map(|&variant| {
+                let found = self.0.get(&variant.id)?.first()?;
+                (found.version == variant.edited.version).then(|| PublicVariant {
+                    variant,
+                    created_at: found.created_at,
+                    public: found.public_times(),
+                })
+            })
+            .collect()
+    }
+
+    /// Derives the prior prices in the shop's currency.
+    fn in_shop(&self, variants: &[&Variant]) -> PriorPrices {
         let mut prices = PriorPrices::default();
         for variant in variants {
             if variant.current_sale().is_some()
@@ -233,6 +328,7 @@ impl Found {
                 former: time("product_former_published_at")?..time("product_former_hidden_at")?,
                 present: time("product_published_at")?..LAST_TIME,
             },
+            shop_has_markets: row.get("shop_has_markets")?,
             period: has_period.then(|| Period::read(row)).transpose()?,
         })
     }
@@ -243,20 +339,30 @@ impl Found {
         self.created_at.max(published_at)
     }
 
-    /// Lists the known times at which the variant was enabled and its product active. Some of them can be empty.
+    /// Lists the known times at which the variant was enabled and its product active, newest first.
     fn public_times(&self) -> Vec<Range<Timestamp>> {
         let lifetime = self.created_at..LAST_TIME;
         let mut times = Vec::new();
-        for enabled in [&self.own.former, &self.own.present] {
-            for active in [&self.product.former, &self.product.present] {
+        for enabled in [&self.own.present, &self.own.former] {
+            for active in [&self.product.present, &self.product.former] {
                 times.push(overlap(&lifetime, &overlap(enabled, active)));
             }
         }
+        times.retain(|time| !time.is_empty());
         times
     }
 }
 
-fn overlap(first: &Range<Timestamp>, second: &Range<Timestamp>) -> Range<Timestamp> {
+/// Whether one of the variant's own sales in a market is within its dates.
+fn has_own_sale(variant: &Variant) -> bool {
+    variant
+        .fields
+        .markets
+        .values()
+        .any(|entry| entry.at(variant.priced_at).sale.is_some())
+}
+
+pub(super) fn overlap(first: &Range<Timestamp>, second: &Range<Timestamp>) -> Range<Timestamp> {
     first.start.max(second.start)..first.end.min(second.end)
 }
 

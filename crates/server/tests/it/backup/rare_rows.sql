@@ -2,6 +2,8 @@
 INSERT INTO stanchion_jobs_schedules (name, definition, producer, fired_us)
 VALUES ('nightly', '{"cron":"0 3 29 2 *","job":{"kind":"report","queue":"reports"}}', 'token:reports', unixepoch() * 1000000);
 INSERT INTO stanchion_catalog_publications (id, published_at_us, hidden_at_us) VALUES (randomblob(16), unixepoch() * 1000000, 1);
+INSERT INTO stanchion_catalog_former_market_entries (variant_id, replaced_at_us, market, entry)
+VALUES (randomblob(16), unixepoch() * 1000000, 'us', '{"regular_price":3500,"enabled":true}');
 INSERT INTO stanchion_catalog_image_lists (product_id, list) VALUES (randomblob(16), '[{"source":"0f","alt":"Grün"}]');
 UPDATE stanchion_catalog_images SET source = '0f', is_listed = 1, inbox = '{"files":{},"sorted_position":0}';
 INSERT INTO stanchion_jobs_suspects (input, crashes, last_at_us) VALUES (randomblob(32), 1, unixepoch() * 1000000);

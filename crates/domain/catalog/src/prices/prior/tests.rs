@@ -53,6 +53,7 @@ fn prior_prices(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> PriorPr
         created_at: day(0),
         own: publication(own),
         product: publication(product),
+        shop_has_markets: false,
         period,
     });
     let mut prices = PriorPrices::default();
