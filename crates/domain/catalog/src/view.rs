@@ -30,6 +30,10 @@ pub struct ProductSummary {
     pub name: String,
     /// Status; only active products are public.
     pub status: Status,
+    /// Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub market: Option<String>,
     /// Keys of its categories. The first one is the main category.
     pub categories: Vec<String>,
     /// The options that tell its variants apart, in order.
@@ -111,6 +115,10 @@ pub struct VariantView {
     pub id: Uuid,
     /// Id of its product.
     pub product_id: Uuid,
+    /// Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub market: Option<String>,
     /// Stock keeping unit, unique in the shop.
     pub sku: String,
     /// Its value for each option.

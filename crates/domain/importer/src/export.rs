@@ -19,7 +19,7 @@ pub struct ExportOptions {
     /// Whether the lines are products as the API returns them, with their ids, versions and images.
     pub complete: bool,
     /// The reader. The public gets neither private fields nor anything that is not for sale.
-    pub audience: Audience,
+    pub audience: Audience<'static>,
 }
 
 /// The fields of a product that an import can write.
@@ -35,7 +35,7 @@ impl WritableProduct {
     /// Starts from the views, which decide what an audience may see.
     ///
     /// It names every field, so that the compiler asks for a new one. An import with `--replace` would clear a field that the export lacks.
-    fn new(product: &Product, audience: Audience) -> Self {
+    fn new(product: &Product, audience: Audience<'static>) -> Self {
         let ProductView {
             details, variants, ..
         } = product.shown_to(audience).view();
@@ -108,7 +108,7 @@ pub fn export(
 /// Unless `ids` is empty, it reads only those products, and skips the ids that none has.
 pub fn export_pages(
     catalog: &Catalog,
-    audience: Audience,
+    audience: Audience<'static>,
     ids: &[Uuid],
 ) -> impl Stream<Item = Result<Vec<Product>, CatalogError>> + Send + use<> {
     let statuses: &[Status] = match audience {

@@ -23,7 +23,7 @@ const BYTE_ORDER_MARK: &str = "\u{FEFF}";
 /// It reads the catalog twice, because the header names the attributes. The first chunk comes as soon as the database has responded.
 pub fn export_sheet(
     catalog: &Catalog,
-    audience: Audience,
+    audience: Audience<'static>,
     ids: &[Uuid],
     stock: Option<(Stock, Locations)>,
 ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + use<> {

@@ -34,7 +34,7 @@ impl Reader {
         }
     }
 
-    fn audience(self) -> Audience {
+    fn audience(self) -> Audience<'static> {
         match self {
             Self::Shopper => Audience::Public(ViewContext::default()),
             Self::Editor | Self::EditorWithStock => Audience::Editor,

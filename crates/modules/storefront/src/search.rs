@@ -106,7 +106,7 @@ impl Index {
     pub(crate) fn items<'a>(
         &self,
         hits: &'a [Hit],
-        context: ViewContext,
+        context: ViewContext<'_>,
     ) -> Result<Vec<SearchItem<'a>>, ShopError> {
         let mut items = Vec::with_capacity(hits.len());
         for hit in hits {

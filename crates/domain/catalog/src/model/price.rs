@@ -40,7 +40,7 @@ pub struct Price {
     /// The same amount as a decimal number. Use it for display, because `Intl` and ISO 4217 disagree about some minor units.
     #[schema(example = "39.99")]
     pub decimal: String,
-    /// ISO 4217 code of the shop's currency.
+    /// ISO 4217 code of the shop's currency, or of the requested market's.
     #[schema(example = "EUR")]
     pub currency: String,
     /// The regular price, while a sale is in effect. In the EU, cross out the variant's `lowest_prior_price` instead.
@@ -49,7 +49,7 @@ pub struct Price {
     pub compare_at: Option<Money>,
 }
 
-/// An amount in the shop's currency.
+/// An amount in the shop's currency, or in the requested market's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Money {
     /// Amount in minor units.
@@ -71,7 +71,7 @@ pub struct PriceRange {
     pub min_decimal: String,
     /// Highest price as a decimal number.
     pub max_decimal: String,
-    /// ISO 4217 code of the shop's currency.
+    /// ISO 4217 code of the shop's currency, or of the requested market's.
     pub currency: String,
 }
 

@@ -17,7 +17,7 @@ use stanchion_kernel::Timestamp;
 
 use super::shown::Offer;
 use super::{Audience, ProductSummary, VariantView, ViewContext};
-use crate::{Image, Money, Price, PriceRange, PriorPrices, Product, Sale};
+use crate::{Image, MarketEntry, Money, Price, PriceRange, PriorPrices, Product, Sale};
 
 /// The encoded records of a product. They have no private fields.
 #[derive(Debug)]
@@ -72,6 +72,7 @@ impl ProductRecord<'_> {
             options,
             attributes,
             private_attributes: _,
+            market: _,
             version,
             created_at,
             updated_at,
@@ -158,6 +159,7 @@ impl VariantRecord<'_> {
             image_ids,
             attributes,
             private_attributes: _,
+            market: _,
             version,
         } = view;
         let sale = sale.map(|sale| {
@@ -244,14 +246,15 @@ impl<'a> IndexedItem<'a> {
         records: &'a str,
         prices: RangeInclusive<i64>,
         currency: &str,
-        context: ViewContext,
+        context: ViewContext<'_>,
     ) -> serde_json::Result<Self> {
         let mut records = serde_json::Deserializer::from_str(records);
         let product = ProductRecord::deserialize(&mut records)?;
         let variant = VariantRecord::deserialize(&mut records)?;
         records.end()?;
 
-        let offer = Audience::Public(context).offer(variant.offer.to_offer(currency));
+        let offer = Audience::Public(context)
+            .offer(variant.offer.to_offer(currency), MarketEntry::default());
         Ok(Self {
             images: variant.images,
             variant: IndexedVariant {

@@ -9,23 +9,38 @@ use stanchion_kernel::Uuid;
 
 use super::{ProductDetails, ProductItem, ProductSummary, ProductView, VariantView};
 use crate::model::{
-    FoundVariant, Image, ImageState, Price, PriceRange, Product, ProductLink, Sale, Variant,
-    arrange_options,
+    FoundVariant, Image, ImageState, Market, MarketEntry, Price, PriceRange, Product, ProductLink,
+    Sale, ShopPrice, Variant, arrange_options,
 };
 
 /// Number of images in an item of a list: one to show, and one for when the pointer is over it.
 const ITEM_IMAGES: usize = 2;
 
-/// Everything besides the product that a public view depends on. It is empty, because all shoppers get the same prices and texts.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+/// Everything besides the product that a public view depends on. The default has the shop's own prices.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct ViewContext {}
+pub struct ViewContext<'a> {
+    /// The market that decides the prices and what is for sale.
+    pub market: Option<&'a Market>,
+}
+
+impl<'a> ViewContext<'a> {
+    /// Creates a context. The caller must check that the reader may see the market.
+    pub const fn new(market: Option<&'a Market>) -> Self {
+        Self { market }
+    }
+
+    /// Returns the market's key, which marks the products and variants of a view.
+    pub fn market_key(self) -> Option<&'a str> {
+        self.market.map(|market| market.key.as_str())
+    }
+}
 
 /// The reader of a view.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Audience {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Audience<'a> {
     /// Gets neither private fields nor disabled variants. The caller must check [`Product::is_public`] itself.
-    Public(ViewContext),
+    Public(ViewContext<'a>),
     /// Gets everything as it is stored. This needs the scope `catalog:write`, and must never be cached.
     Editor,
 }
@@ -37,7 +52,7 @@ pub enum Audience {
 ///
 /// ```
 /// # use stanchion_catalog::{Audience, Catalog, Product};
-/// fn save(catalog: &Catalog, product: &Product, audience: Audience) {
+/// fn save(catalog: &Catalog, product: &Product, audience: Audience<'_>) {
 ///     let shown = product.shown_to(audience);
 ///     let write = catalog.prepare(Some(product), product.to_input());
 /// }
@@ -47,7 +62,7 @@ pub enum Audience {
 ///
 /// ```compile_fail,E0599
 /// # use stanchion_catalog::{Audience, Catalog, Product};
-/// fn save(catalog: &Catalog, product: &Product, audience: Audience) {
+/// fn save(catalog: &Catalog, product: &Product, audience: Audience<'_>) {
 ///     let shown = product.shown_to(audience);
 ///     let write = catalog.prepare(Some(product), shown.to_input());
 /// }
@@ -55,7 +70,7 @@ pub enum Audience {
 #[derive(Debug)]
 pub struct ShownProduct<'a> {
     product: &'a Product,
-    audience: Audience,
+    audience: Audience<'a>,
     /// Includes the variants that the audience does not get.
     pub(super) all_variants: Vec<ShownVariant<'a>>,
 }
@@ -64,7 +79,7 @@ pub struct ShownProduct<'a> {
 #[derive(Debug)]
 pub struct ShownVariant<'a> {
     variant: &'a Variant,
-    audience: Audience,
+    audience: Audience<'a>,
     offer: Offer<'a>,
 }
 
@@ -97,16 +112,44 @@ impl Offer<'_> {
     }
 }
 
-impl Audience {
-    /// Turns the shop's own offer into the one that this audience gets.
-    pub(super) fn offer(self, stored: Offer<'_>) -> Offer<'_> {
-        match self {
-            Self::Public(ViewContext {}) => Offer {
-                // A sale is private unless it is in effect.
-                sale: stored.sale.filter(|_| stored.amount < stored.regular_price),
-                ..stored
+impl<'a> Audience<'a> {
+    /// Turns the shop's own offer into the one that this audience gets. `own` is the variant's entry for the audience's market.
+    ///
+    /// A variant that is not for sale in the market counts as disabled. Its amounts are still the shop's, so do not show them.
+    pub(super) fn offer(self, stored: Offer<'a>, own: MarketEntry) -> Offer<'a> {
+        let Self::Public(context) = self else {
+            return stored;
+        };
+        // A sale is private unless it is in effect.
+        let sale = stored.sale.filter(|_| stored.amount < stored.regular_price);
+        let public = Offer { sale, ..stored };
+        let Some(market) = context.market else {
+            return public;
+        };
+        let shop = ShopPrice {
+            regular_price: stored.regular_price,
+            sale,
+            currency: stored.currency,
+        };
+        match market.fields.price(shop, own) {
+            Some(price) => Offer {
+                enabled: stored.enabled,
+                regular_price: price.regular_price,
+                sale: price.sale,
+                amount: price.amount(),
+                currency: &market.fields.currency,
             },
-            Self::Editor => stored,
+            None => Offer {
+                enabled: false,
+                ..public
+            },
+        }
+    }
+
+    fn market_key(self) -> Option<&'a str> {
+        match self {
+            Self::Public(context) => context.market_key(),
+            Self::Editor => None,
         }
     }
 
@@ -118,7 +161,7 @@ impl Audience {
 
 impl Product {
     /// Returns the product as an audience sees it. This reads neither the database nor the clock.
-    pub fn shown_to(&self, audience: Audience) -> ShownProduct<'_> {
+    pub fn shown_to<'a>(&'a self, audience: Audience<'a>) -> ShownProduct<'a> {
         ShownProduct {
             product: self,
             audience,
@@ -133,24 +176,26 @@ impl Product {
 
 impl Variant {
     /// The part of [`Product::shown_to`] for one variant. The caller must check that the audience may see it at all.
-    pub fn shown_to(&self, audience: Audience) -> ShownVariant<'_> {
+    pub fn shown_to<'a>(&'a self, audience: Audience<'a>) -> ShownVariant<'a> {
+        let stored = Offer {
+            enabled: self.fields.enabled,
+            regular_price: self.fields.regular_price,
+            sale: self.fields.sale,
+            amount: self.price.amount,
+            currency: &self.price.currency,
+        };
+        let own = audience.market_key().map(|key| self.market_entry(key));
         ShownVariant {
             variant: self,
             audience,
-            offer: audience.offer(Offer {
-                enabled: self.fields.enabled,
-                regular_price: self.fields.regular_price,
-                sale: self.fields.sale,
-                amount: self.price.amount,
-                currency: &self.price.currency,
-            }),
+            offer: audience.offer(stored, own.unwrap_or_default()),
         }
     }
 }
 
 impl FoundVariant {
     /// Like [`Variant::shown_to`], with what was read of the product.
-    pub fn shown_to(&self, audience: Audience) -> StandaloneVariant<'_> {
+    pub fn shown_to<'a>(&'a self, audience: Audience<'a>) -> StandaloneVariant<'a> {
         StandaloneVariant {
             variant: self.variant.shown_to(audience),
             product: self.product.clone(),
@@ -195,6 +240,7 @@ impl<'a> ShownProduct<'a> {
             slug: fields.slug.clone(),
             name: fields.name.clone(),
             status: fields.status,
+            market: self.audience.market_key().map(str::to_owned),
             categories: fields.categories.clone(),
             options: arrange_options(
                 &fields.options,
@@ -270,6 +316,11 @@ impl<'a> ShownVariant<'a> {
         self.variant.id
     }
 
+    /// Whether the variant is enabled, and for sale in the audience's market.
+    pub fn is_enabled(&self) -> bool {
+        self.offer.enabled
+    }
+
     /// Returns the price that a shopper pays.
     pub fn price(&self) -> Price {
         self.offer.price()
@@ -286,6 +337,7 @@ impl<'a> ShownVariant<'a> {
         VariantView {
             id: variant.id,
             product_id: variant.product_id,
+            market: audience.market_key().map(str::to_owned),
             sku: fields.sku.clone(),
             options: fields.options.clone(),
             position: fields.position.unwrap_or_default(),

@@ -213,7 +213,7 @@ fn page<'a>(
     found: &'a Found,
     categories: &BTreeSet<String>,
     filters: &SentFilters,
-    context: ViewContext,
+    context: ViewContext<'_>,
 ) -> Result<SearchPage<'a>, Problem> {
     let Found { index, results, .. } = found;
     let link = |category: &Category| CategoryLink {

@@ -33,7 +33,7 @@ impl<'a> SearchItem<'a> {
     pub(super) fn new(
         hit: &'a Hit,
         currency: &str,
-        context: ViewContext,
+        context: ViewContext<'_>,
     ) -> serde_json::Result<Self> {
         let prices = hit.prices.min..=hit.prices.max;
         Ok(Self {

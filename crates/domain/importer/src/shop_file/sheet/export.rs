@@ -35,7 +35,7 @@ pub struct SheetStock {
 /// The columns of an export.
 #[derive(Clone, Debug)]
 pub struct SheetColumns {
-    audience: Audience,
+    audience: Audience<'static>,
     columns: Vec<String>,
     /// Number of products with each option and attribute, by its column.
     counts: BTreeMap<String, usize>,
@@ -43,7 +43,7 @@ pub struct SheetColumns {
 
 impl SheetColumns {
     /// Creates the fixed columns.
-    pub fn new(audience: Audience, has_quantity: bool) -> Self {
+    pub fn new(audience: Audience<'static>, has_quantity: bool) -> Self {
         let fixed = FIXED
             .into_iter()
             .map(|(name, _)| name)
