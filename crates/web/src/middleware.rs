@@ -8,6 +8,7 @@
 mod admission;
 mod bodies;
 mod detach;
+mod market;
 mod metrics;
 mod permits;
 mod preconditions;
@@ -116,6 +117,7 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
     };
     let info = &route.route.info;
     let preconditions = idempotency::check_supported(info, request.headers())
+        .and_then(|()| market::check_supported(info, request.uri()))
         .and_then(|()| Preconditions::read(info, request.headers()));
     let mut response = match (refusal, preconditions) {
         (Some(problem), _) | (None, Err(problem)) => problem.into_response(),

@@ -58,6 +58,8 @@ pub struct RouteInfo {
     pub has_if_match: bool,
     /// Whether the OpenAPI operation declares `Idempotency-Key`, which obliges the handler to honor it.
     pub has_idempotency_key: bool,
+    /// Whether the OpenAPI operation declares the parameter `market`. The catalog's other routes refuse it.
+    pub has_market: bool,
     /// Whether the route is a write that is [safe to repeat](Route::repeatable) without an idempotency key.
     pub is_repeatable: bool,
     /// Whether large responses are [compressed](Route::compressed).
@@ -109,6 +111,7 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
         let (method, path, operation) = only_operation(&mut paths);
         let has_if_match = has_parameter(operation, "If-Match");
         let has_idempotency_key = has_parameter(operation, "Idempotency-Key");
+        let has_market = has_parameter(operation, "market");
         Self {
             info: RouteInfo {
                 method,
@@ -118,6 +121,7 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
                 kind: RouteKind::Ordinary,
                 has_if_match,
                 has_idempotency_key,
+                has_market,
                 is_repeatable: false,
                 is_compressed: false,
                 is_durable: method != "GET" && access != Access::Operator,
@@ -227,6 +231,7 @@ impl RouteInfo {
             kind: RouteKind::Light,
             has_if_match: false,
             has_idempotency_key: false,
+            has_market: false,
             is_repeatable: false,
             is_compressed: false,
             is_durable: false,
