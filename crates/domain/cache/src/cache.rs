@@ -178,6 +178,22 @@ where
         Some(cached(entry, source))
     }
 
+    /// Returns the result of a pure function, and keeps it in the memory of this cache, where it competes with the loaded values.
+    ///
+    /// The key must identify all inputs of `compute`, because the result neither expires nor follows the feed. It never goes to Redis.
+    pub fn memoize(&self, key: K, compute: impl FnOnce() -> Result<V, E>) -> Result<V, E> {
+        let inner = &*self.0;
+        if let Some(entry) = inner.table.get(&key) {
+            return Ok(entry.value);
+        }
+        let value = compute()?;
+        let now = inner.clock.monotonic();
+        let entry = inner.entry(value.clone(), inner.table.epoch(), now, inner.config.ttl);
+        inner.table.insert(key, entry);
+        inner.observed.size(inner.table.size());
+        Ok(value)
+    }
+
     /// Runs a load within the bound of all loads, and does not store its value. Like every load, it outlives its caller.
     pub async fn bypass<F>(&self, load: F) -> Result<Cached<V>, Arc<E>>
     where

@@ -195,6 +195,11 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         is_registered
     }
 
+    /// Stores an entry that no change can outdate, and that therefore needs no registered load.
+    pub(crate) fn insert(&self, key: K, entry: Entry<V>) {
+        self.entries.insert(key, entry);
+    }
+
     /// Ends a load without an entry.
     pub(crate) fn end(&self, key: &K, load: &Load<V, E>) {
         self.loads().remove(key, load);

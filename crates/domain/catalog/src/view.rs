@@ -1,14 +1,16 @@
 //! Products in responses. Only the fields that are listed here leave the server, so a new field is private until someone adds it.
 //!
-//! Other crates can neither construct nor deserialize these types. They get them from [`Product::shown_to`](crate::Product::shown_to).
+//! Other crates cannot construct these types. They get them from [`Product::shown_to`](crate::Product::shown_to), or decode a cached one.
 
+mod cached;
 mod indexed;
 mod shown;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
+pub use self::cached::MarketInputs;
 pub use self::indexed::{IndexedItem, ItemRecords};
 pub use self::shown::{Audience, ShownProduct, ShownVariant, StandaloneVariant, ViewContext};
 use crate::PriorPrices;
@@ -18,7 +20,7 @@ use crate::model::{
 };
 
 /// The fields that a product has both on its page and in a list.
-#[derive(Clone, Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct ProductSummary {
     /// Id, a UUIDv7.
@@ -56,7 +58,7 @@ pub struct ProductSummary {
 }
 
 /// A product without its variants.
-#[derive(Clone, Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct ProductDetails {
     /// The fields that lists have too.
@@ -107,7 +109,7 @@ pub struct ProductItem {
 }
 
 /// One thing that a shopper can buy.
-#[derive(Clone, Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = Variant)]
 #[non_exhaustive]
 pub struct VariantView {

@@ -157,6 +157,7 @@ impl Products {
                     ids: Some(vec![id]),
                     slug,
                     is_complete: matches!(keyed, KeyedResponse::First(_)),
+                    has_market: false,
                 },
                 Err(_) => Written::default(),
             }
@@ -251,7 +252,11 @@ impl Products {
     /// Those of `Catalog::put_market`.
     pub async fn put_market(&self, key: &str, edit: MarketEdit) -> Result<SavedMarket, ShopError> {
         let put = async { Ok(self.shop.catalog().put_market(key, edit).await?) };
-        self.cache().write(put, |_| Vec::new()).await
+        let written = Written {
+            has_market: true,
+            ..Vec::new().into()
+        };
+        self.cache().write(put, |_| written).await
     }
 
     fn forget_statuses(&self, variants: &[Variant]) {

@@ -56,7 +56,7 @@ fn of_prices() -> Vec<Route<Arc<Merchant>>> {
         Route::new(routes!(variants::prices::list_price_changes), EDIT, Lists),
         Route::new(routes!(shop::get_shop), READ, Reads),
         Route::new(routes!(shop::put_shop), EDIT, Writes).accepts_response(response_shapes::shop()),
-        Route::new(routes!(markets::list_markets), READ, Reads),
+        Route::new(routes!(markets::list_markets), READ, Reads).kind(RouteKind::Light),
         Route::new(routes!(markets::get_market), EDIT, Reads),
         Route::new(routes!(markets::put_market), EDIT, Writes)
             .accepts_response(response_shapes::market()),

@@ -2,6 +2,7 @@ mod audit;
 mod codec;
 mod follow;
 mod load;
+mod markets;
 mod pending;
 mod written;
 
@@ -13,9 +14,12 @@ use bytes::Bytes;
 use futures_util::TryFutureExt as _;
 use futures_util::future::try_join_all;
 use stanchion_cache::{Cache, CacheConfig, Cached, Invalidator, Need, Redis, Source};
-use stanchion_catalog::{Catalog, CatalogError, ListQuery, MAX_LIMIT, Product, Revision, Sort};
+use stanchion_catalog::{
+    Catalog, CatalogError, ListQuery, MAX_LIMIT, MarketInputs, Markets, PageContent, Product,
+    Revision, Sort,
+};
 use stanchion_guard::Class;
-use stanchion_kernel::{Entropy, Uuid};
+use stanchion_kernel::{Entropy, Timestamp, Uuid};
 use stanchion_shop::problems::{from_catalog, to_problem};
 use stanchion_shop::{CachePolicy, CacheSection, Shop, ShopError};
 use stanchion_stock::Stock;
@@ -27,6 +31,7 @@ use stanchion_web::{CompressOnce, Guard, Host, Problem};
 
 use crate::page::{PageReads, ProductPage, Reader};
 use audit::Auditor;
+use markets::EncodedInputs;
 use pending::PendingWrites;
 pub use written::Written;
 
@@ -35,6 +40,8 @@ pub(crate) const PURGE: &str = "cache";
 pub(crate) const ALL: &str = "*";
 /// Share of the memory that lists get, and slugs too: one part of this number.
 const SMALL_SHARE: u64 = 8;
+/// Room for the single entry with all markets. Its content is not weighed, because it must always fit.
+const MARKETS_BYTES: u64 = 4096;
 
 /// Requirement of a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,12 +92,20 @@ pub struct CachedProduct {
     pub has_private_parts: bool,
     /// The compressed document, after the first request for it.
     pub compressed: CompressOnce,
+    market_inputs: EncodedInputs,
 }
 
 impl CachedProduct {
-    fn new(product: Product, page: &ProductPage) -> Result<Self, CatalogError> {
+    /// Approximate size. A quarter is added as an estimate for the compressed document.
+    fn bytes(&self) -> usize {
+        self.json.len() * 5 / 4 + self.market_inputs.json.len()
+    }
+
+    fn new(content: PageContent, page: &ProductPage) -> Result<Self, CatalogError> {
         let json = json(page)?;
+        let product = content.product;
         Ok(Self {
+            market_inputs: EncodedInputs::new(&MarketInputs::new(&product, &content.prior))?,
             main_category: product.fields.main_category().map(str::to_owned),
             hash: body_hash(&json),
             json,
@@ -146,7 +161,23 @@ pub enum ListKey {
     },
 }
 
-type Products = Cache<Uuid, Option<Arc<CachedProduct>>, Problem>;
+/// Key of a cached page.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum PageKey {
+    /// The shop's own page of a product.
+    Shop(Uuid),
+    /// A page that is [computed](CatalogCache::in_market) from the shop's.
+    InMarket {
+        /// The hashes of that page and of its [`MarketInputs`].
+        hashes: [u64; 2],
+        market: String,
+        version: i64,
+        /// A version can be used a second time after a restore.
+        updated_at: Timestamp,
+    },
+}
+
+type Products = Cache<PageKey, Option<Arc<CachedProduct>>, Problem>;
 type Slugs = Cache<String, Option<Uuid>, Problem>;
 type Lists = Cache<ListKey, Arc<CachedList>, Problem>;
 
@@ -164,6 +195,7 @@ pub struct CatalogCache {
     /// The product that has a slug, or else the last one that had it.
     slugs: Slugs,
     lists: Lists,
+    markets: Cache<(), Markets, Problem>,
     pending_products: Arc<PendingWrites<Uuid>>,
     pending_slugs: Arc<PendingWrites<String>>,
     auditor: Arc<Auditor>,
@@ -224,11 +256,7 @@ impl CatalogCache {
         let page_bytes = config.l1_bytes - 2 * small_bytes;
         let mut products: Products = Cache::new(
             cache("products", page_bytes, Duration::ZERO),
-            |_, product| {
-                product
-                    .as_ref()
-                    .map_or(0, |product| product.json.len() * 5 / 4)
-            },
+            |_, product| product.as_ref().map_or(0, |product| product.bytes()),
             Arc::clone(&age),
             clock.clone(),
             entropy.clone(),
@@ -236,6 +264,13 @@ impl CatalogCache {
         let mut slugs: Slugs = Cache::new(
             cache("slugs", small_bytes, Duration::ZERO),
             |slug: &String, _| slug.len(),
+            Arc::clone(&age),
+            clock.clone(),
+            entropy.clone(),
+        );
+        let markets = Cache::new(
+            cache("markets", MARKETS_BYTES, Duration::ZERO),
+            |(), _| 0,
             Arc::clone(&age),
             clock.clone(),
             entropy.clone(),
@@ -257,6 +292,7 @@ impl CatalogCache {
             products,
             slugs,
             lists,
+            markets,
             pending_products: Arc::default(),
             pending_slugs: Arc::default(),
             store: store.clone(),
@@ -289,10 +325,11 @@ impl CatalogCache {
         Self::purge(store, Some(Uuid::nil())).await
     }
 
-    /// Loads the `count` most popular public products with their slugs. Returns their number. The guard does not limit these loads,
-    /// because the server does not accept requests yet.
+    /// Loads the markets, and the `count` most popular public products with their slugs. Returns the number of products. The guard does not
+    /// limit these loads, because the server does not accept requests yet.
     pub async fn warm(&self, count: u32) -> Result<u32, Arc<Problem>> {
         self.invalidator.started().await;
+        self.markets.warm(&(), || self.query_markets()).await?;
         let mut query = ListQuery {
             public_only: true,
             sort: Some(Sort::Popular),
@@ -317,7 +354,7 @@ impl CatalogCache {
 
     async fn warm_page(&self, id: Uuid, slug: String) -> Result<(), Arc<Problem>> {
         let load = || self.query(id, Reader::Shopper);
-        self.products.warm(&id, load).await?;
+        self.products.warm(&PageKey::Shop(id), load).await?;
         self.slugs.warm(&slug, || self.query_id(&slug)).await
     }
 
@@ -335,7 +372,8 @@ impl CatalogCache {
         // A page with a known change has no entry. One that is merely outdated can only have old breadcrumbs.
         let if_error = (freshness != Freshness::Latest).then_some(Need::Recent);
         let load = || self.load(id, caller);
-        let found = self.read(&self.products, &id, freshness, if_error, load);
+        let key = PageKey::Shop(id);
+        let found = self.read(&self.products, &key, freshness, if_error, load);
         let found = found.await?;
         if matches!(found.source, Source::Hit | Source::Shared) {
             self.sample(id);
@@ -354,7 +392,9 @@ impl CatalogCache {
         }
         let found = self
             .products
-            .try_get(&id, freshness.need()?, || self.load(id, None))?;
+            .try_get(&PageKey::Shop(id), freshness.need()?, || {
+                self.load(id, None)
+            })?;
         if found.source == Source::Hit {
             self.sample(id);
         }

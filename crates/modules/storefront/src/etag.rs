@@ -7,6 +7,9 @@ use stanchion_shop::Shop;
 use stanchion_web::conditional::{ETag, Tags, required_if_match};
 use stanchion_web::problem::Problem;
 
+/// Ends the tag of a market's page. `If-Match` does not accept it, because saving that page would turn francs into euros.
+const VIEW_SUFFIX: &str = ".view";
+
 /// Entity tag of a product: the incarnation of the database, the revision, and the hash of the body. `If-None-Match` compares all of it,
 /// whereas `If-Match` ignores the hash, which also changes with the stock.
 pub fn etag(shop: &Shop, revision: Revision, hash: u64) -> ETag {
@@ -15,12 +18,21 @@ pub fn etag(shop: &Shop, revision: Revision, hash: u64) -> ETag {
 
 /// Like [`etag`]. The tag of a variant ends with its id, because its reader has not seen the rest of the product.
 pub fn etag_of(shop: &Shop, variant: Option<Uuid>, revision: Revision, hash: u64) -> ETag {
+    let id = variant.map(|id| format!(".{id}")).unwrap_or_default();
+    with_suffix(shop, revision, hash, &id)
+}
+
+/// Like [`etag`], for a page in a market. It works only in `If-None-Match`.
+pub(crate) fn view_etag(shop: &Shop, revision: Revision, hash: u64) -> ETag {
+    with_suffix(shop, revision, hash, VIEW_SUFFIX)
+}
+
+fn with_suffix(shop: &Shop, revision: Revision, hash: u64, suffix: &str) -> ETag {
     let incarnation = shop.host().store.incarnation();
     let version = revision.version;
     let at = revision.updated_at.as_micros();
-    let id = variant.map(|id| format!(".{id}")).unwrap_or_default();
     ETag::new(format_args!(
-        "{incarnation:x}.{version:x}.{at:x}.{hash:x}{id}"
+        "{incarnation:x}.{version:x}.{at:x}.{hash:x}{suffix}"
     ))
 }
 
@@ -43,11 +55,13 @@ pub(crate) fn may_be_newer(shop: &Shop, tags: &Tags, current: Option<Revision>) 
     let Tags::List(tags) = tags else {
         return false;
     };
-    tags.iter().any(|tag| match (revision(shop, tag), current) {
-        (Some(known), Some(current)) => known != current && known.version >= current.version,
-        // The product may have been created in the meantime, or the database may have a new incarnation.
-        _ => true,
-    })
+    tags.iter()
+        .map(|tag| tag.trim_end_matches(VIEW_SUFFIX))
+        .any(|tag| match (revision(shop, tag), current) {
+            (Some(known), Some(current)) => known != current && known.version >= current.version,
+            // The product may have been created in the meantime, or the database may have a new incarnation.
+            _ => true,
+        })
 }
 
 /// Reads the precondition of a change from `If-Match`. It accepts the tags of the product, and those of `variant`.

@@ -14,6 +14,6 @@ pub use catalog_cache::{
 };
 pub use module::Storefront;
 pub use page::ProductPage;
-pub use routes::{JSON, PRIVATE, VariantItem};
+pub use routes::{CacheHeaders, JSON, PRIVATE, VariantItem, with_status};
 pub use search::Search;
 pub use stanchion_cache::{Cached, InvalidAddress, Redis, RedisAddress, RedisConfig, Source};

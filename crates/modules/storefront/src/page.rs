@@ -2,10 +2,10 @@
 
 mod reads;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
-    Audience, CategoryLink, PageContent, PriorPrices, Product, ProductDetails, ShownProduct,
-    ShownVariant, VariantView, ViewContext,
+    Audience, CategoryLink, Market, MarketInputs, PageContent, PriorPrices, Product,
+    ProductDetails, ShownProduct, ShownVariant, VariantView, ViewContext,
 };
 use stanchion_shop::{Availability, Supply};
 use stanchion_stock::{StockRow, Units};
@@ -43,7 +43,7 @@ impl Reader {
 }
 
 /// A product with everything that its page shows.
-#[derive(Serialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
 pub struct ProductPage {
     #[serde(flatten)]
     details: ProductDetails,
@@ -56,7 +56,7 @@ pub struct ProductPage {
 }
 
 /// A variant with its availability.
-#[derive(Serialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
 pub(crate) struct PageVariant {
     #[serde(flatten)]
     variant: VariantView,
@@ -69,7 +69,7 @@ pub(crate) struct PageVariant {
 }
 
 /// The units of a variant at one location.
-#[derive(Serialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
 struct VariantStock {
     /// Code of the location.
     location: String,
@@ -92,6 +92,15 @@ impl ProductPage {
             breadcrumbs: content.breadcrumbs.clone(),
             variants,
         }
+    }
+
+    /// Turns the shopper's page into that of a market; `None` if nothing is for sale there.
+    pub(crate) fn in_market(mut self, market: &Market, inputs: &MarketInputs) -> Option<Self> {
+        let variants = self.variants.iter_mut().map(|shown| &mut shown.variant);
+        inputs.apply(market, &mut self.details, variants);
+        self.variants.retain(|shown| shown.variant.enabled);
+        self.availability = self.variants.iter().map(|shown| shown.availability).max()?;
+        Some(self)
     }
 }
 

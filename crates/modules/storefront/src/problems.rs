@@ -5,6 +5,10 @@ use stanchion_web::{ProblemKind, problem_sets};
 
 problem_sets! {
     pub(crate) struct;
+    /// Problems of getting a product page.
+    PageProblems = [ShopProblem::UNKNOWN_MARKET, ShopProblem::PRODUCT_UNREADABLE];
+    /// Problems of getting prices and availability.
+    AvailabilityProblems = [ShopProblem::UNKNOWN_MARKET];
     /// Problems of a search.
     SearchProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::SEARCH_DISABLED];
     /// Problems of reading the change feed.

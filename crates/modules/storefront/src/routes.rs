@@ -19,7 +19,7 @@ use stanchion_web::{Route, RouteKind};
 use utoipa_axum::routes;
 
 use crate::Storefront;
-pub use caching::{JSON, PRIVATE};
+pub use caching::{CacheHeaders, JSON, PRIVATE, with_status};
 pub use variants::get::VariantItem;
 
 pub(crate) fn all() -> Vec<Route<Arc<Storefront>>> {

@@ -214,17 +214,14 @@ impl<'a> ShownProduct<'a> {
 
     /// Iterates over the images that the audience gets. One that shows only disabled variants is private.
     pub fn images(&self) -> impl Iterator<Item = &'a Image> + use<'a> {
-        let mut hidden: HashSet<&Uuid> = self
+        let disabled = self
             .all_variants
             .iter()
-            .filter(|variant| !variant.offer.enabled)
-            .flat_map(ShownVariant::image_ids)
-            .collect();
-        if !hidden.is_empty() {
-            for id in self.variants().flat_map(ShownVariant::image_ids) {
-                hidden.remove(id);
-            }
-        }
+            .filter(|variant| !variant.offer.enabled);
+        let hidden = hidden_images(
+            disabled.flat_map(ShownVariant::image_ids),
+            self.variants().flat_map(ShownVariant::image_ids),
+        );
         self.product
             .images
             .iter()
@@ -370,4 +367,18 @@ impl<'a> ShownVariant<'a> {
     fn image_ids(&self) -> &'a [Uuid] {
         &self.variant.fields.image_ids
     }
+}
+
+/// Returns the ids of the images that show only disabled variants.
+pub(super) fn hidden_images<'a>(
+    of_disabled: impl Iterator<Item = &'a Uuid>,
+    of_shown: impl Iterator<Item = &'a Uuid>,
+) -> HashSet<&'a Uuid> {
+    let mut hidden: HashSet<&Uuid> = of_disabled.collect();
+    if !hidden.is_empty() {
+        for id in of_shown {
+            hidden.remove(id);
+        }
+    }
+    hidden
 }

@@ -14,6 +14,7 @@ use stanchion_catalog::{
 };
 use stanchion_shop::access::{can_read_inactive, can_read_market};
 use stanchion_shop::problems::to_problem;
+use stanchion_storefront::{CacheHeaders, Freshness, with_status};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::{required_version, versioned};
 use stanchion_web::describe::OptionalIfMatch;
@@ -154,25 +155,38 @@ impl QueryParameters for PutQuery {}
 
 /// List markets
 ///
-/// Everyone gets the public markets. Private ones need `markets:read`, and drafts `catalog:write`.
+/// Everyone gets the public markets. Private ones need `markets:read`, and drafts `catalog:write`. Editors always get the current list.
+/// For other callers it is cached like a product page, and so stays available during a database outage.
 #[utoipa::path(get, path = "/v1/markets", tag = "catalog",
     responses((status = 200, description = "The markets", body = MarketList)))]
 pub(crate) async fn list_markets(
     State(merchant): State<Arc<Merchant>>,
     caller: Caller,
+    request: CacheHeaders,
 ) -> Result<Response, Problem> {
-    let items = read(&merchant)
-        .await?
+    let freshness = if can_read_inactive(&caller) {
+        Freshness::Latest
+    } else {
+        request.freshness.unwrap_or(Freshness::Known)
+    };
+    let markets = merchant
+        .products
+        .cache()
+        .markets(freshness, &caller)
+        .await?;
+    let items = markets
+        .value
         .iter()
         .filter(|market| can_read_market(&caller, market))
         .map(|market| MarketView::new(market, &caller))
         .collect();
-    Ok(versioned(
+    let response = versioned(
         merchant.shop.host(),
         "/v1/markets",
         None,
         &MarketList { items },
-    ))
+    );
+    Ok(with_status(response, markets.source))
 }
 
 /// Get a market

@@ -3,9 +3,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use metrics::{Counter, counter};
+use stanchion_catalog::MarketInputs;
 use stanchion_kernel::Uuid;
 
-use super::{CachedProduct, CatalogCache};
+use super::{CachedProduct, CatalogCache, PageKey};
 
 /// Number of cached reads for each compared one.
 const INTERVAL: u64 = 1_000;
@@ -81,14 +82,23 @@ impl CatalogCache {
 
     /// Whether the cached page has the content in the database; `None` if it is not cached any more, or has changed during the comparison.
     pub(super) async fn audit(&self, id: Uuid) -> Option<bool> {
-        let cached = self.products.peek(&id)?;
+        let cached = self.products.peek(&PageKey::Shop(id))?;
         let loaded = self.load(id, None).await.ok()?;
         // Each change that the load has seen now removes the entry. Equal content would prove less, because a stock level can change and
         // change back without a new revision.
         self.invalidator.catch_up().await.ok()?;
-        let present = self.products.peek(&id)?;
+        let present = self.products.peek(&PageKey::Shop(id))?;
         let is_same_entry = cached.as_ref().map(Arc::as_ptr) == present.as_ref().map(Arc::as_ptr);
-        let content = |page: Arc<CachedProduct>| (page.json.clone(), page.has_private_parts);
+        let content = |page: Arc<CachedProduct>| {
+            (
+                page.json.clone(),
+                page.market_inputs
+                    .decode()
+                    .ok()
+                    .map(MarketInputs::into_entries),
+                page.has_private_parts,
+            )
+        };
         is_same_entry.then_some(cached.map(content) == loaded.map(content))
     }
 }

@@ -8,10 +8,10 @@ use stanchion_catalog::Revision;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_web::CompressOnce;
 
-use super::{CachedList, CachedProduct, ListKey, body_hash};
+use super::{CachedList, CachedProduct, EncodedInputs, ListKey, PageKey, body_hash};
 
-pub(super) const PRODUCTS: Codec<Uuid, Option<Arc<CachedProduct>>> = Codec {
-    key: |id| id.to_string(),
+pub(super) const PRODUCTS: Codec<PageKey, Option<Arc<CachedProduct>>> = Codec {
+    key: |key| format!("{key:?}"),
     write: write_product,
     read: read_product,
 };
@@ -30,25 +30,30 @@ pub(super) const LISTS: Codec<ListKey, Arc<CachedList>> = Codec {
     read: |json| Some(CachedList::new(json.clone())),
 };
 
-/// Size of the two flags, the id, the version, the time, and the lengths of the slug and the category.
-const HEADER: usize = 2 + 16 + 8 + 8 + 8 + 8;
+/// Size of the two flags, the id, the version, the time, and the lengths of the slug, the category and the markets' inputs.
+const HEADER: usize = 2 + 16 + 8 + 8 + 3 * 8;
 
-/// Writes the flags and numbers, the slug, the main category and the JSON. A missing product is empty.
+/// Writes the flags and numbers, the slug, the main category, the markets' inputs and the JSON. A missing product is empty.
 fn write_product(product: &Option<Arc<CachedProduct>>) -> Vec<u8> {
     let Some(product) = product else {
         return Vec::new();
     };
     let category = product.main_category.as_deref().unwrap_or_default();
-    let texts = product.slug.len() + category.len();
-    let mut bytes = Vec::with_capacity(HEADER + texts + product.json.len());
+    let parts = [
+        product.slug.as_bytes(),
+        category.as_bytes(),
+        &product.market_inputs.json[..],
+    ];
+    let length: usize = parts.iter().map(|part| part.len()).sum();
+    let mut bytes = Vec::with_capacity(HEADER + length + product.json.len());
     bytes.push(product.is_public.into());
     bytes.push(product.has_private_parts.into());
     bytes.extend_from_slice(product.id.as_bytes());
     bytes.extend_from_slice(&product.revision.version.to_le_bytes());
     bytes.extend_from_slice(&product.revision.updated_at.as_micros().to_le_bytes());
-    for text in [&*product.slug, category] {
-        bytes.extend_from_slice(&(text.len() as u64).to_le_bytes());
-        bytes.extend_from_slice(text.as_bytes());
+    for part in parts {
+        bytes.extend_from_slice(&(part.len() as u64).to_le_bytes());
+        bytes.extend_from_slice(part);
     }
     bytes.extend_from_slice(&product.json);
     bytes
@@ -63,10 +68,12 @@ fn read_product(bytes: &Bytes) -> Option<Option<Arc<CachedProduct>>> {
     let (version, rest) = rest.split_first_chunk()?;
     let (updated_at, rest) = rest.split_first_chunk()?;
     let (slug, rest) = read_text(rest)?;
-    let (category, json) = read_text(rest)?;
+    let (category, rest) = read_text(rest)?;
+    let (inputs, json) = read_part(rest)?;
     let product = CachedProduct {
         json: bytes.slice_ref(json),
         hash: body_hash(json),
+        market_inputs: EncodedInputs::from_json(bytes.slice_ref(inputs)),
         id: Uuid::from_bytes(*id),
         slug,
         main_category: Some(category).filter(|key| !key.is_empty()),
@@ -81,11 +88,15 @@ fn read_product(bytes: &Bytes) -> Option<Option<Arc<CachedProduct>>> {
     Some(Some(Arc::new(product)))
 }
 
-/// Reads a text after its length, and returns the bytes that follow.
-fn read_text(bytes: &[u8]) -> Option<(String, &[u8])> {
+/// Reads a part after its length, and returns the bytes that follow.
+fn read_part(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (length, rest) = bytes.split_first_chunk()?;
     let length = usize::try_from(u64::from_le_bytes(*length)).ok()?;
-    let (text, rest) = rest.split_at_checked(length)?;
+    rest.split_at_checked(length)
+}
+
+fn read_text(bytes: &[u8]) -> Option<(String, &[u8])> {
+    let (text, rest) = read_part(bytes)?;
     Some((str::from_utf8(text).ok()?.to_owned(), rest))
 }
 
@@ -99,6 +110,7 @@ mod tests {
             let product = CachedProduct {
                 json: Bytes::from_static(b"{}"),
                 hash: body_hash(b"{}"),
+                market_inputs: EncodedInputs::from_json(Bytes::from_static(b"[{},{}]")),
                 id: Uuid::from_u128(6),
                 slug: "größe".to_owned(),
                 main_category: is_public.then(|| "Men/Tops".to_owned()),

@@ -5,14 +5,14 @@ use std::convert::Infallible;
 
 use serde_json::json;
 use stanchion_cache::Changes;
-use stanchion_catalog::{CATEGORY_TOPIC, ProductState, SAME_BREADCRUMBS, TOPIC};
+use stanchion_catalog::{CATEGORY_TOPIC, MARKET_TOPIC, ProductState, SAME_BREADCRUMBS, TOPIC};
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Entry, Kind};
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Reserved, Store, StoreError};
 use tokio::sync::mpsc;
 
-use super::{CatalogCache, PURGE};
+use super::{ALL, CatalogCache, PURGE, PageKey};
 
 const CHANGED_VARIANTS: &str = include_str!("changed_variants.sql");
 const BUNDLES: &str = include_str!("bundles.sql");
@@ -48,6 +48,7 @@ impl CatalogCache {
                 self.products.forget_all();
                 self.slugs.forget_all();
                 self.lists.forget_all();
+                self.reload_markets();
             }
             Changes::One(entry) => self.apply(entry, &forgotten),
         };
@@ -61,6 +62,9 @@ impl CatalogCache {
     fn apply(&self, entry: &Entry, forgotten: &mpsc::Sender<Forgotten>) {
         let change = &entry.change;
         let transaction = entry.transaction;
+        if change.topic == MARKET_TOPIC || (change.topic == PURGE && change.key == ALL) {
+            self.reload_markets();
+        }
         if change.topic == CATEGORY_TOPIC {
             self.lists.forget_all_after(transaction);
             // A new or deleted category has no products, so it is in no page's breadcrumbs.
@@ -116,7 +120,7 @@ impl CatalogCache {
 
     fn forget(&self, key: Forgotten, transaction: u64, forgotten: &mpsc::Sender<Forgotten>) {
         match &key {
-            Forgotten::Page(id) => self.products.forget(id, transaction),
+            Forgotten::Page(id) => self.products.forget(&PageKey::Shop(*id), transaction),
             Forgotten::Slug(slug) => self.slugs.forget(slug, transaction),
         }
         // The first read of the feed can contain old changes.

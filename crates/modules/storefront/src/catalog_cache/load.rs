@@ -16,7 +16,7 @@ use stanchion_web::{Problem, ProblemKind, guard};
 use tokio::sync::mpsc;
 
 use super::follow::Forgotten;
-use super::{CachedProduct, CatalogCache, Freshness};
+use super::{CachedProduct, CatalogCache, Freshness, PageKey};
 use crate::page::{ProductPage, Reader};
 
 /// Number of concurrent loads of the policy `through`. It is below the lowest concurrency limit of reads, so that clients find a slot.
@@ -94,7 +94,11 @@ impl CatalogCache {
     pub(super) async fn load_changed(&self, mut changed: mpsc::Receiver<Forgotten>) -> Infallible {
         let load = |key| async move {
             let _next_reader_tries_again = match key {
-                Forgotten::Page(id) => self.products.warm(&id, || self.load(id, None)).await,
+                Forgotten::Page(id) => {
+                    self.products
+                        .warm(&PageKey::Shop(id), || self.load(id, None))
+                        .await
+                }
                 Forgotten::Slug(slug) => self.slugs.warm(&slug, || self.load_id(&slug, None)).await,
             };
         };
@@ -124,7 +128,7 @@ impl CatalogCache {
                 return Ok(None);
             };
             let page = ProductPage::new(&content, &supply, reader);
-            let cached = CachedProduct::new(content.product, &page);
+            let cached = CachedProduct::new(content, &page);
             Ok(Some(Arc::new(cached.map_err(to_problem)?)))
         }
     }

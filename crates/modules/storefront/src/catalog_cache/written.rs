@@ -8,7 +8,7 @@ use stanchion_shop::extract::ProductRef;
 use stanchion_store::Backend;
 use tokio::sync::watch;
 
-use super::CatalogCache;
+use super::{CatalogCache, PageKey};
 
 /// The products that a write has changed.
 #[derive(Clone, Debug, Default)]
@@ -19,6 +19,8 @@ pub struct Written {
     pub slug: Option<String>,
     /// Whether `ids` and `slug` name everything that has changed, apart from lists. That is not so if a bundle's availability can change.
     pub is_complete: bool,
+    /// Whether a market has changed.
+    pub has_market: bool,
 }
 
 impl From<Vec<Uuid>> for Written {
@@ -47,7 +49,7 @@ impl From<&Product> for Written {
         Self {
             ids: Some(vec![product.id]),
             slug: Some(product.fields.slug.clone()),
-            is_complete: false,
+            ..Self::default()
         }
     }
 }
@@ -138,10 +140,15 @@ impl CatalogCache {
     /// Removes the written products and their new slug. Any list may depend on them, so all lists become stale.
     pub(super) fn evict(&self, written: &Written) {
         match &written.ids {
-            Some(ids) => ids.iter().for_each(|id| self.products.evict(id)),
+            Some(ids) => ids
+                .iter()
+                .for_each(|id| self.products.evict(&PageKey::Shop(*id))),
             None => self.products.forget_all(),
         }
         self.lists.make_stale();
+        if written.has_market {
+            self.reload_markets();
+        }
         // Not every caller knows the new slug.
         self.slugs.make_stale();
         if let Some(slug) = &written.slug {

@@ -27,9 +27,9 @@ const CACHE_STATUS: HeaderName = HeaderName::from_static("cache-status");
 const USUAL_HEADERS: usize = 14;
 
 /// Headers of a request that concern caches.
-pub(crate) struct CacheHeaders {
+pub struct CacheHeaders {
     /// Requirement in `Cache-Control`, if there is one.
-    pub(super) freshness: Option<Freshness>,
+    pub freshness: Option<Freshness>,
     /// Tags in `If-None-Match`.
     pub(super) known: Option<Tags>,
     has_credentials: bool,
@@ -98,7 +98,7 @@ impl CacheHeaders {
 }
 
 /// Adds `Cache-Status`. A stale response has a negative TTL, and an `Age` that other caches count against their own limits.
-pub(super) fn with_status(mut response: Response, source: Source) -> Response {
+pub fn with_status(mut response: Response, source: Source) -> Response {
     let status = match source {
         Source::Hit => HeaderValue::from_static("stanchion; hit"),
         Source::Shared => HeaderValue::from_static("stanchion; hit; detail=redis"),

@@ -236,6 +236,7 @@ async fn wait(
             // The client reads the changed products next.
             let written = Written {
                 ids: products(&items),
+                has_market: items.iter().any(|item| matches!(item.topic, Topic::Market)),
                 ..Written::default()
             };
             storefront.cache.apply_write(written).await;

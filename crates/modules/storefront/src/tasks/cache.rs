@@ -37,13 +37,11 @@ pub(crate) async fn start(
     Ok(())
 }
 
-/// Loads popular products before the server accepts requests, so that its first clients do not overload the database. An error does not
-/// prevent the start.
+/// Loads the markets and popular products before the server accepts requests, so that its first clients do not overload the database. An
+/// error does not prevent the start.
 async fn warm(cache: &CatalogCache, products: u32) {
-    if products == 0 {
-        return;
-    }
     match tokio::time::timeout(MAX_WARMING, cache.warm(products)).await {
+        Ok(Ok(0)) => {}
         Ok(Ok(products)) => tracing::info!(products, "loaded popular products into the cache"),
         Ok(Err(problem)) => tracing::warn!(
             error = problem.kind().name(),

@@ -12,15 +12,16 @@ use stanchion_kernel::Uuid;
 use stanchion_shop::ShopProblem;
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::extract::{ProductPath, ProductRef};
-use stanchion_shop::problems::{ReadProblems, to_problem};
+use stanchion_shop::problems::to_problem;
 use stanchion_web::CompressOnce;
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::IntoParams;
 
-use crate::etag::{etag, may_be_newer};
+use crate::etag::{etag, may_be_newer, view_etag};
 use crate::page::{ProductPage, Reader};
+use crate::problems::PageProblems;
 use crate::routes::caching::{CacheHeaders, NO_STORE, with_status};
 use crate::{Cached, CachedProduct, Freshness, Source, Storefront};
 
@@ -33,6 +34,8 @@ pub(crate) struct PageQuery {
     /// Whether to read from the database and, with `stock:read`, to add each variant's `locations`. Requires `catalog:write`
     #[serde(default)]
     details: bool,
+    /// Key of a market. The page then has that market's prices and only the variants that are for sale there, without private fields
+    market: Option<String>,
 }
 
 impl QueryParameters for PageQuery {}
@@ -64,7 +67,7 @@ impl QueryParameters for PageQuery {}
         (status = 304, description = "The cached version is current"),
         (status = 404, description = "Not found (`not-found`)", body = stanchion_web::problem::ProblemSchema,
             content_type = "application/problem+json"),
-        ReadProblems,
+        PageProblems,
     ))]
 pub(crate) async fn get_product(
     State(storefront): State<Arc<Storefront>>,
@@ -73,10 +76,14 @@ pub(crate) async fn get_product(
     request: CacheHeaders,
     Query(query): Query<PageQuery>,
 ) -> Result<Response, Problem> {
-    let found = if query.details {
-        Box::pin(read_details(&storefront, &caller, &product)).await?
-    } else {
-        read(&storefront, &caller, &request, &product).await?
+    let found = match (&query.market, query.details) {
+        (None, false) => read(&storefront, &caller, &request, &product).await?,
+        (None, true) => Box::pin(read_details(&storefront, &caller, &product)).await?,
+        (Some(key), false) => read_in_market(&storefront, &caller, &request, &product, key).await?,
+        (Some(_), true) => {
+            let detail = "`details` cannot be combined with `market`: it returns the stored prices of all markets";
+            return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail));
+        }
     };
     let page = found
         .value
@@ -84,9 +91,12 @@ pub(crate) async fn get_product(
         .ok_or(ProblemKind::NOT_FOUND)?;
     // A stale page can be older than the requested slug, and would then redirect from the new slug to the old one.
     if has_moved(&product, &page) && !matches!(found.source, Source::Stale(_)) {
-        return Ok(redirect(&page.slug, query.details));
+        return Ok(redirect(&page.slug, &query));
     }
-    let tag = etag(&storefront.shop, page.revision, page.hash);
+    let tag = match query.market {
+        Some(_) => view_etag(&storefront.shop, page.revision, page.hash),
+        None => etag(&storefront.shop, page.revision, page.hash),
+    };
     let is_large = CompressOnce::applies_to(&page.json);
     let tag = if is_large { tag.weak() } else { tag };
     let mut response = request.respond(&storefront, tag, page.json.clone());
@@ -99,8 +109,42 @@ pub(crate) async fn get_product(
     Ok(with_status(response, found.source))
 }
 
-/// Reads a page from the cache, unless the caller may know a newer one, or gets more than a cache may contain.
+/// Reads a page from the cache, unless the caller gets more than a cache may contain.
 async fn read(
+    storefront: &Storefront,
+    caller: &Caller,
+    request: &CacheHeaders,
+    product: &ProductRef,
+) -> Result<Found, Problem> {
+    let found = read_cached(storefront, caller, request, product).await?;
+    if let Some(page) = &found.value
+        && page.has_private_parts
+        && can_read_inactive(caller)
+    {
+        return Box::pin(read_uncached(storefront, caller, page.id, Reader::Editor)).await;
+    }
+    Ok(found)
+}
+
+/// Reads the shopper's page in a market, also for an editor. A product of which nothing is for sale there has none.
+async fn read_in_market(
+    storefront: &Storefront,
+    caller: &Caller,
+    request: &CacheHeaders,
+    product: &ProductRef,
+    key: &str,
+) -> Result<Found, Problem> {
+    let freshness = request.freshness.unwrap_or(Freshness::Known);
+    let market = storefront.cache.market(key, freshness, caller).await?;
+    let mut found = read_cached(storefront, caller, request, product).await?;
+    if let Some(page) = &found.value {
+        found.value = storefront.cache.in_market(page, &market.value)?;
+    }
+    Ok(with_lookup(market.source, found))
+}
+
+/// Reads the shopper's page from the cache, unless the caller may know a newer one.
+async fn read_cached(
     storefront: &Storefront,
     caller: &Caller,
     request: &CacheHeaders,
@@ -125,12 +169,6 @@ async fn read(
             found = load(Freshness::LatestOrStale).await?;
         }
     }
-    if let Some(page) = &found.value
-        && page.has_private_parts
-        && can_read_inactive(caller)
-    {
-        return Box::pin(read_uncached(storefront, caller, page.id, Reader::Editor)).await;
-    }
     Ok(found)
 }
 
@@ -145,7 +183,10 @@ fn try_cached(
         ProductRef::Id(id) => cache.try_product(*id, freshness),
         ProductRef::Slug(slug) => {
             let id = cache.try_product_id(slug, freshness)?;
-            Some(by_slug(id.source, cache.try_product(id.value?, freshness)?))
+            Some(with_lookup(
+                id.source,
+                cache.try_product(id.value?, freshness)?,
+            ))
         }
     }
 }
@@ -175,11 +216,11 @@ pub(super) async fn load(
     if has_caught_up {
         let page = load_by_id(storefront, caller, id, Freshness::Known).await?;
         if !matches!(page.source, Source::Stale(_)) {
-            return Ok(by_slug(found.source, page));
+            return Ok(with_lookup(found.source, page));
         }
     }
     let page = load_by_id(storefront, caller, id, freshness).await?;
-    Ok(by_slug(found.source, page))
+    Ok(with_lookup(found.source, page))
 }
 
 /// Reads a page by its id. An unreadable product does not exist for a caller who may not see it.
@@ -207,11 +248,11 @@ async fn load_by_id(
     }
 }
 
-/// Adds the source of a slug's id to its page. The response is a hit only if both are, and stale if either is.
-fn by_slug(slug: Source, page: Found) -> Found {
-    let source = match (slug, page.source) {
+/// Adds the source of a slug's id or of a market to a page. The response is a hit only if both are, and stale if either is.
+fn with_lookup(lookup: Source, page: Found) -> Found {
+    let source = match (lookup, page.source) {
         (Source::Stale(first), Source::Stale(second)) => Source::Stale(first.max(second)),
-        (Source::Stale(_), _) | (_, Source::Hit) => slug,
+        (Source::Stale(_), _) | (_, Source::Hit) => lookup,
         _ => page.source,
     };
     Cached { source, ..page }
@@ -257,8 +298,13 @@ fn has_moved(product: &ProductRef, page: &CachedProduct) -> bool {
 }
 
 /// The URL is relative, so that it also works behind a proxy with a prefix. Browsers must not keep it, because a product can take the slug.
-fn redirect(slug: &str, details: bool) -> Response {
-    let query = if details { "?details=true" } else { "" };
+fn redirect(slug: &str, query: &PageQuery) -> Response {
+    let query = match &query.market {
+        // The market exists, so its key needs no escaping.
+        Some(market) => &format!("?market={market}"),
+        None if query.details => "?details=true",
+        None => "",
+    };
     let location = format!("{}{query}", utf8_percent_encode(slug, &AsciiSet::EMPTY));
     let headers = [(LOCATION, &*location), (CACHE_CONTROL, "private, no-cache")];
     (StatusCode::MOVED_PERMANENTLY, headers).into_response()
