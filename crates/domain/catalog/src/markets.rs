@@ -96,3 +96,20 @@ pub(crate) fn read_fields(row: &Row<'_>) -> Result<MarketFields, StoreError> {
         follows_sales: row.get("follows_sales")?,
     })
 }
+
+/// Reads the market that is joined to a variant, if there is one. The columns that a variant has too start with `market_`.
+pub(crate) fn read_joined_market(row: &Row<'_>) -> Result<Option<Market>, StoreError> {
+    let Some(key) = row.get::<Option<String>>("market_key")? else {
+        return Ok(None);
+    };
+    Ok(Some(Market {
+        key,
+        fields: MarketFields {
+            currency: row.get("market_currency")?,
+            ..read_fields(row)?
+        },
+        version: row.get("market_version")?,
+        updated_at: row.time("market_updated_at")?,
+        former: Vec::new(),
+    }))
+}

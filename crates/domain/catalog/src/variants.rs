@@ -8,12 +8,14 @@ use stanchion_store::postgres::{Executor as _, Flight, PgQuery, query};
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Backend, Postgres, Reserved, Statement, Store, StoreError, Tx};
 
+use crate::markets::read_joined_market;
 use crate::prices::prior::FormerPrices;
 use crate::query::{check_count, check_limit, fingerprint, normalized};
 use crate::row::{read_found_variant, read_status};
 use crate::sql::{json, statement, texts};
 use crate::{
-    Catalog, CatalogError, FoundVariant, MAX_PAGE_BYTES, Page, PriorPrices, Status, VariantQuery,
+    Catalog, CatalogError, FoundVariant, MAX_PAGE_BYTES, Market, Page, PriorPrices, Status,
+    VariantQuery,
 };
 
 /// Query for the SKUs of variants that do not track their stock, as a subquery on SQLite.
@@ -45,6 +47,8 @@ pub struct PricedVariants {
     pub variants: Vec<Option<FoundVariant>>,
     /// Their prior prices; `None` if they have not been read, for example because there are thousands of former prices.
     pub prior: Option<PriorPrices>,
+    /// The requested market, from the same snapshot as the variants; `None` if it does not exist, or if no variant does.
+    pub market: Option<Market>,
 }
 
 /// Values for the parameters of [`FIND`].
@@ -58,12 +62,15 @@ struct Find {
     limit: u32,
     with_images: bool,
     end: String,
+    market: Option<String>,
 }
 
 impl Find {
     fn into_query(mut self) -> Query {
         // With a parameter, PostgreSQL would plan each execution again, to leave the image out.
         self.features.extend(self.with_images.then_some("image"));
+        self.features
+            .extend(self.market.is_some().then_some("market"));
         let query = FIND.query_with(&self.features);
         let query = match self.id {
             Some(id) => query.bind(id),
@@ -74,6 +81,7 @@ impl Find {
             .bind(self.after)
             .bind(i64::from(self.limit))
             .bind(self.end)
+            .bind(self.market.unwrap_or_default())
     }
 }
 
@@ -113,17 +121,50 @@ impl Catalog {
         Ok(in_order(&self.find_variants(find).await?, skus))
     }
 
-    /// Reads variants, and the rows of the caller's statement `also`, in one round trip. `details` adds the images and the prior prices.
+    /// Reads variants with their exact prices, and optionally the market with this key. It reads no prior prices.
+    pub async fn priced_variants(
+        &self,
+        skus: &[&str],
+        market: Option<&str>,
+        with_images: bool,
+    ) -> Result<PricedVariants, CatalogError> {
+        let find = Find {
+            features: vec!["skus"],
+            skus: texts(skus),
+            market: market.map(str::to_owned),
+            with_images,
+            ..Find::default()
+        };
+        let read: fn(&Row<'_>) -> Result<_, StoreError> = match market {
+            Some(_) => |row| Ok((read_found_variant(row)?, read_joined_market(row)?)),
+            None => |row| Ok((read_found_variant(row)?, None)),
+        };
+        let rows = find.into_query().read(&self.store, read).await?;
+        let (mut variants, mut markets): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
+        self.publish_images(&mut variants);
+        let update = self.update_prices(variants.iter_mut().map(|found| &mut found.variant));
+        update.await?;
+        Ok(PricedVariants {
+            variants: in_order(&variants, skus),
+            prior: None,
+            market: markets.pop().flatten(),
+        })
+    }
+
+    /// Like [`Catalog::priced_variants`] with the rows of the caller's statement `also`, in one round trip. `details` adds the images and
+    /// the prior prices.
     pub async fn priced_variants_with<T>(
         &self,
         postgres: &Postgres,
         skus: &[&str],
+        market: Option<&str>,
         details: bool,
         also: PgQuery<T>,
     ) -> Result<(PricedVariants, Vec<T>), StoreError> {
         let find = Find {
             features: vec!["skus", "clock"],
             skus: texts(skus),
+            market: market.map(str::to_owned),
             with_images: details,
             ..Find::default()
         };
@@ -156,6 +197,10 @@ impl Catalog {
                 former.prior_prices(variants.iter().map(|found| &found.variant))
             }),
             variants: in_order(&variants, skus),
+            market: match market.and(rows.first()) {
+                Some(row) => read_joined_market(&Row::Postgres(row))?,
+                None => None,
+            },
         };
         Ok((priced, responses.all(also)?))
     }
@@ -190,6 +235,7 @@ impl Catalog {
             features,
             end: end.clone().unwrap_or_default(),
             id: None,
+            market: None,
             skus: texts(&normalized(&query.skus)),
             barcodes: texts(&query.barcodes),
             after: after.clone().unwrap_or_default(),
@@ -257,10 +303,14 @@ impl Catalog {
     async fn find_variants(&self, find: Find) -> Result<Vec<FoundVariant>, CatalogError> {
         let query = find.into_query();
         let mut found = query.read(&self.store, read_found_variant).await?;
-        for image in found.iter_mut().filter_map(|found| found.image.as_mut()) {
+        self.publish_images(&mut found);
+        Ok(found)
+    }
+
+    fn publish_images(&self, variants: &mut [FoundVariant]) {
+        for image in variants.iter_mut().filter_map(|found| found.image.as_mut()) {
             self.publish(image);
         }
-        Ok(found)
     }
 }
 

@@ -1,6 +1,8 @@
 -- Reads variants without the other variants of their products.
 SELECT {variant}, p.slug AS product_slug, p.name AS product_name, p.status AS product_status,
     clock_timestamp() AS read_at, --? clock
+    m.key AS market_key, m.currency AS market_currency, m.version AS market_version, m.updated_at AS market_updated_at, --? market
+    m.status, m.rate, m.rounding_step, m.rounding_ending, m.follows_sales, --? market
     CASE WHEN v.image_ids IS NOT NULL THEN (
         SELECT json_agg(i.id)::text --? postgres
         SELECT json_group_array(lower(hex(i.id))) --? !postgres
@@ -30,6 +32,7 @@ SELECT {variant}, p.slug AS product_slug, p.name AS product_name, p.status AS pr
 FROM stanchion_catalog.variants AS v
 CROSS JOIN LATERAL (SELECT slug, name, status FROM stanchion_catalog.products WHERE id = v.product_id OFFSET 0) AS p --? postgres
 CROSS JOIN stanchion_catalog.products AS p ON p.id = v.product_id --? !postgres
+LEFT JOIN stanchion_catalog.markets AS m ON m.key = $6 --? market
 WHERE true
     AND v.id = $1 --? id
     AND v.sku {in texts $1} --? skus

@@ -6,11 +6,12 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
-    Audience, CatalogError, FoundVariant, Image, Money, OptionValues, PartialPriorPrice, Price,
-    PricedVariants, ProductLink, ViewContext, normalize_sku,
+    Audience, Catalog, CatalogError, FoundVariant, Image, Market, Markets, Money, OptionValues,
+    PartialPriorPrice, Price, PricedVariants, PriorPrices, ProductLink, Variant, ViewContext,
+    normalize_sku,
 };
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_shop::access::can_read;
+use stanchion_shop::access::{can_read, find_market};
 use stanchion_shop::problems::to_problem;
 use stanchion_shop::{Availability, Supply};
 use stanchion_stock::{Line, Location, MAX_QUANTITY, StockRow, flight};
@@ -21,6 +22,7 @@ use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::Storefront;
+use crate::problems::AvailabilityProblems;
 
 /// Largest number of SKUs in a request.
 const MAX_SKUS: usize = 100;
@@ -97,6 +99,8 @@ pub(crate) struct AvailabilityQuery {
     details: bool,
     /// Code of a public location. `availability` and `can_order` then refer to a cart that is restricted to it, and so cannot backorder
     location: Option<String>,
+    /// Key of a market. Prices are then in its currency, and variants that are not for sale there are left out
+    market: Option<String>,
 }
 
 impl QueryParameters for AvailabilityQuery {
@@ -131,27 +135,30 @@ impl AvailabilityQuery {
 /// enough for a bundle and for one of its components together.
 #[utoipa::path(get, path = "/v1/availability", tag = "catalog",
     params(AvailabilityQuery),
-    responses((status = 200, description = "Prices and availability", body = OfferList)))]
+    responses((status = 200, description = "Prices and availability", body = OfferList), AvailabilityProblems))]
 pub(crate) async fn get_availability(
     State(storefront): State<Arc<Storefront>>,
     caller: Caller,
     Query(query): Query<AvailabilityQuery>,
 ) -> Result<Response, Problem> {
     query.check()?;
-    let skus: Vec<String> = query.sku.into_iter().map(normalize_sku).collect();
+    let skus: Vec<String> = query.sku.iter().cloned().map(normalize_sku).collect();
     let catalog = storefront.shop.catalog();
     let (location, found) = tokio::join!(
         public_location(&storefront, query.location.as_deref()),
-        read(&storefront, &skus, query.details)
+        read(&storefront, &skus, query.market.as_deref(), query.details)
     );
     let location = location?;
     let (priced, mut rows) = found.map_err(to_problem)?;
+    let market = readable_market(catalog, &caller, &query, &priced).await?;
+    let audience = Audience::Public(ViewContext::new(market.as_deref()));
     let (variants, quantities): (Vec<FoundVariant>, Vec<Option<i64>>) = priced
         .variants
         .into_iter()
         .enumerate()
         .filter_map(|(at, found)| Some((found?, query.quantity.get(at).copied())))
         .filter(|(found, _)| can_read(&caller, found.status()) && !found.is_unreadable)
+        .filter(|(found, _)| market.is_none() || found.variant.shown_to(audience).is_enabled())
         .unzip();
     let prior = match priced.prior {
         None if query.details => {
@@ -183,7 +190,9 @@ pub(crate) async fn get_availability(
                 Availability::Backorder => supply.restock_expected_at(&found.variant.fields, now),
                 _ => None,
             };
-            let shown = found.shown_to(Audience::Public(ViewContext::default()));
+            let shown = found.shown_to(audience);
+            let (lowest_prior_price, partial_prior_price) =
+                prior_prices(&prior, &found.variant, market.as_deref());
             Offer {
                 price: shown.variant.price(),
                 product: shown.product,
@@ -196,14 +205,59 @@ pub(crate) async fn get_availability(
                 sku: found.variant.fields.sku,
                 variant_id: found.variant.id,
                 options: found.variant.fields.options,
-                lowest_prior_price: prior.complete(found.variant.id),
-                partial_prior_price: prior.partial(found.variant.id),
+                lowest_prior_price,
+                partial_prior_price,
             }
         });
     let list = OfferList {
         items: items.collect(),
     };
     Ok(([(CACHE_CONTROL, "private, no-cache")], Json(list)).into_response())
+}
+
+/// Returns the requested market if the caller may see it, with its former values if a prior price needs them.
+async fn readable_market(
+    catalog: &Catalog,
+    caller: &Caller,
+    query: &AvailabilityQuery,
+    priced: &PricedVariants,
+) -> Result<Option<Arc<Market>>, Problem> {
+    let Some(key) = &query.market else {
+        return Ok(None);
+    };
+    let markets: Markets = match priced.market.clone() {
+        Some(market) => std::iter::once(market).collect(),
+        // Even a request without any known SKU must learn that its market is wrong.
+        None => catalog.markets().await?,
+    };
+    let mut market = find_market(&markets, key, caller)?;
+    let audience = Audience::Public(ViewContext::new(Some(&*market)));
+    let is_on_sale = |found: &FoundVariant| {
+        found
+            .variant
+            .shown_to(audience)
+            .price()
+            .compare_at
+            .is_some()
+    };
+    if query.details && priced.variants.iter().flatten().any(is_on_sale) {
+        market = Arc::new(catalog.with_former_values(&market).await?);
+    }
+    Ok(Some(market))
+}
+
+/// Returns a variant's complete and partial prior price, of which it has at most one.
+fn prior_prices(
+    prior: &PriorPrices,
+    variant: &Variant,
+    market: Option<&Market>,
+) -> (Option<Money>, Option<PartialPriorPrice>) {
+    match market {
+        Some(market) => prior
+            .in_market(variant.id, market, &variant.price.currency)
+            .map_or((None, None), |price| (price.complete(), price.partial())),
+        None => (prior.complete(variant.id), prior.partial(variant.id)),
+    }
 }
 
 /// Finds the requested location. A private one gets the same error as an unknown one, so that shoppers cannot discover it.
@@ -231,6 +285,7 @@ async fn public_location(
 async fn read(
     storefront: &Storefront,
     skus: &[String],
+    market: Option<&str>,
     details: bool,
 ) -> Result<(PricedVariants, Vec<StockRow>), CatalogError> {
     let catalog = storefront.shop.catalog();
@@ -244,25 +299,11 @@ async fn read(
     if let Backend::Postgres(postgres) = storefront.shop.host().store.backend() {
         let rows = flight::levels(&storable);
         return Ok(catalog
-            .priced_variants_with(postgres, &skus, details, rows)
+            .priced_variants_with(postgres, &skus, market, details, rows)
             .await?);
     }
-    let mut variants = catalog.variants_by_sku(&skus, details).await?;
-    let update = catalog.update_prices(
-        variants
-            .iter_mut()
-            .flatten()
-            .map(|found| &mut found.variant),
-    );
-    update.await?;
-    let rows = storefront.shop.stock().rows(storable).await?;
-    Ok((
-        PricedVariants {
-            variants,
-            prior: None,
-        },
-        rows,
-    ))
+    let priced = catalog.priced_variants(&skus, market, details).await?;
+    Ok((priced, storefront.shop.stock().rows(storable).await?))
 }
 
 /// Rejects the quantities that reveal too much. One bundle of any size is allowed, because its `availability` reveals that already.
