@@ -1,5 +1,8 @@
 //! Prices for each market.
 
+mod caching;
+mod pages;
+mod privacy;
 mod settings;
 
 use reqwest::Method;

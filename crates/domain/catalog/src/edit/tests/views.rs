@@ -6,7 +6,8 @@ use stanchion_kernel::Uuid;
 
 use super::{lamp, patched, read, shirt};
 use crate::{
-    Audience, Image, ImageState, IndexedItem, ItemRecords, PriorPrices, Product, ViewContext,
+    Audience, Image, ImageState, IndexedItem, ItemRecords, Market, MarketInputs, PriorPrices,
+    Product, ViewContext,
 };
 
 const PUBLIC: Audience<'_> = Audience::Public(ViewContext::new(None));
@@ -91,6 +92,37 @@ fn an_image_of_only_disabled_variants_is_private() {
         image_numbers(&shirt.shown_to(PUBLIC).item().unwrap().images),
         [2, 3]
     );
+}
+
+#[test]
+fn a_cached_view_gives_the_same_market_view_as_the_stored_product() {
+    let fields = json!({"currency": "JPY", "rate": "163.5", "follows_sales": true});
+    let market = Market {
+        key: "jp".to_owned(),
+        fields: serde_json::from_value(fields).unwrap(),
+        version: 1,
+        updated_at: Default::default(),
+        former: Vec::new(),
+    };
+    let mut shirt = shirt();
+    shirt.images = (0..3).map(image).collect();
+    let id = |n: usize| shirt.images[n].id;
+    let variants = json!([{"sku": "S", "image_ids": [id(0), id(2)]}, {"sku": "M", "image_ids": [id(2)], "sale": {"price": 1900}}]);
+    let mut shirt = patched(&shirt, json!({"variants": variants}));
+    for (at, entry) in [
+        (0, json!({"enabled": false})),
+        (2, json!({"regular_price": 5000})),
+    ] {
+        shirt.variants[at].fields.markets = serde_json::from_value(json!({"jp": entry})).unwrap();
+    }
+
+    let mut view = shirt.shown_to(PUBLIC).view();
+    let inputs = MarketInputs::new(&shirt, &PriorPrices::default());
+    inputs.apply(&market, &mut view.details, view.variants.iter_mut());
+    view.variants.retain(|variant| variant.enabled);
+    assert_eq!(image_numbers(&view.details.images), [1, 2]);
+    let in_japan = Audience::Public(ViewContext::new(Some(&market)));
+    assert_eq!(json!(view), json!(shirt.shown_to(in_japan).view()));
 }
 
 #[test]
