@@ -2,6 +2,7 @@
 
 mod caching;
 mod pages;
+mod past_prices;
 mod privacy;
 mod settings;
 
