@@ -2,6 +2,7 @@
 
 mod directory;
 mod facets;
+mod markets;
 mod matching;
 mod model;
 mod postings;
@@ -13,6 +14,7 @@ mod terms;
 mod writer;
 
 pub use directory::Location;
+pub use markets::{Market, Offer, OwnPrice, PriceInputs};
 pub use model::{
     Attribute, Cursor, Facet, FacetValue, Featured, FilterValue, Hit, MAX_FACET_VALUES, MAX_FACETS,
     MAX_FILTERS, NumberRange, PriceRange, Product, Query, Results, SearchError, Sort, Variant,

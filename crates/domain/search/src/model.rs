@@ -7,6 +7,7 @@ use foldhash::HashMap;
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
 
+use crate::markets::{Market, OwnPrice};
 use crate::rules::Rule;
 
 /// Largest number of attributes that a query filters by.
@@ -56,6 +57,14 @@ pub struct Variant {
     pub price: i64,
     /// Whether a sale is in effect.
     pub is_on_sale: bool,
+    /// Price without a sale, which a market can convert.
+    pub regular_price: i64,
+    /// What it has of its own in each market, by the market's key.
+    pub own_prices: BTreeMap<String, OwnPrice>,
+    /// Whether no market sells it, whatever its status.
+    pub is_disabled: bool,
+    /// Whether its product would have an image in a market that sells only this variant.
+    pub has_image: bool,
     /// Status, which [`Query::statuses`] selects.
     pub status: String,
     /// Whether its availability is always [`u8::MAX`], whatever is set for its SKU.
@@ -135,6 +144,10 @@ pub struct Query {
     /// A further filter, which no facet ignores.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rule: Option<Rule>,
+    /// The market whose prices and sales apply. Variants that it does not sell are invisible. Amounts in rules still mean
+    /// [`Variant::price`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub market: Option<Market>,
     /// Order of the hits.
     pub sort: Sort,
     /// The products that [`Sort::Featured`] puts first.
@@ -309,6 +322,8 @@ pub struct Hit {
     pub prices: PriceRange,
     /// Highest availability among the matching variants.
     pub availability: u8,
+    /// The indexes into [`Product::variants`] of all that [`Query::market`] sells, in ascending order; empty without a market.
+    pub for_sale: Vec<usize>,
 }
 
 /// Lowest and highest price, in minor units.
@@ -321,6 +336,12 @@ pub struct PriceRange {
 }
 
 impl PriceRange {
+    /// The range that contains no price.
+    pub(crate) const EMPTY: Self = Self {
+        min: i64::MAX,
+        max: i64::MIN,
+    };
+
     pub(crate) fn of(price: i64) -> Self {
         Self {
             min: price,

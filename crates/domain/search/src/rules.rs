@@ -27,9 +27,9 @@ pub enum Condition {
     Has(FilterValue),
     /// The attribute with this name has a number in the range.
     Range(String, NumberRange),
-    /// It costs at least this much.
+    /// It costs at least this much at the shop's own price, even in a market.
     PriceMin(i64),
-    /// It costs at most this much.
+    /// It costs at most this much at the shop's own price, even in a market.
     PriceMax(i64),
     /// Whether its availability is above 0.
     InStock(bool),
@@ -91,7 +91,7 @@ impl Snapshot {
             self.meeting_rule(rule, all).map(Arc::new)
         };
         self.rule_results
-            .get_or_insert_with(category, evaluate)
+            .get_or_insert_with(&(category.to_owned(), self.market.clone()), evaluate)
             .map(Some)
     }
 
@@ -133,6 +133,12 @@ impl Snapshot {
             Condition::PriceMax(max) => self.filter(docs, |doc| doc.row.price <= *max),
             Condition::InStock(wanted) => {
                 self.filter(docs, |doc| (self.availability(doc) > 0) == *wanted)
+            }
+            Condition::HasImage(wanted) if self.market.is_some() => {
+                self.in_market_set(|market| &market.with_image, *wanted, docs.clone())
+            }
+            Condition::OnSale(wanted) if self.market.is_some() => {
+                self.in_market_set(|market| &market.on_sale, *wanted, docs.clone())
             }
             Condition::HasImage(wanted) => {
                 self.tagged(Tag::HasImage.text(&wanted.to_string()), docs)?

@@ -14,7 +14,7 @@ use crate::model::{Attribute, Product, Variant};
 use crate::terms::{Analyzer, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
-pub(crate) const FORMAT: u32 = 10;
+pub(crate) const FORMAT: u32 = 11;
 /// Largest size of the terms that the documents of one product repeat, in bytes. Without it, a few megabytes of attributes and 2,048
 /// variants would need gigabytes.
 const MAX_REPEATED_BYTES: usize = 128 << 20;
@@ -34,9 +34,12 @@ pub(crate) const NUMBERS: [&str; 7] = [
     "name_length",
     "main_category",
 ];
+/// Names of the numeric columns that only markets read, in the order of [`market_numbers`].
+pub(crate) const MARKET_NUMBERS: [&str; 3] = ["regular_price", "is_disabled", "has_image"];
 /// Value of the column `sku` for a variant whose availability is not looked up. A column of its own would enlarge every row.
 pub(crate) const ALWAYS_AVAILABLE: u64 = 0;
 pub(crate) const VALUES: &str = "values";
+pub(crate) const OWN_PRICES: &str = "own_prices";
 pub(crate) const NAME_KEY: &str = "name_key";
 
 pub(crate) struct Fields {
@@ -60,6 +63,9 @@ pub(crate) struct Fields {
     pub(crate) variant_item: Field,
     name_key: Field,
     numbers: [Field; NUMBERS.len()],
+    market_numbers: [Field; MARKET_NUMBERS.len()],
+    /// A text for each of [`Variant::own_prices`]. Many variants have the same prices, and a column stores each text only once.
+    own_prices: Field,
 }
 
 impl Fields {
@@ -86,6 +92,8 @@ impl Fields {
             variant_item: builder.add_text_field("variant_item", STORED),
             name_key: builder.add_text_field(NAME_KEY, FAST),
             numbers: NUMBERS.map(|name| builder.add_u64_field(name, FAST)),
+            market_numbers: MARKET_NUMBERS.map(|name| builder.add_u64_field(name, FAST)),
+            own_prices: builder.add_text_field(OWN_PRICES, FAST),
             schema: builder.build(),
         }
     }
@@ -212,6 +220,13 @@ pub(crate) fn documents(
         for (field, number) in FIELDS.numbers.into_iter().zip(numbers) {
             document.add_u64(field, number);
         }
+        for (field, number) in FIELDS
+            .market_numbers
+            .into_iter()
+            .zip(market_numbers(variant))
+        {
+            document.add_u64(field, number);
+        }
         document
     };
     product.variants.iter().enumerate().map(document).collect()
@@ -268,6 +283,9 @@ fn variant_texts(analyzer: &Analyzer, variant: &Variant) -> Texts {
         texts.push((fields.name, analyzer.code_terms(code)));
     }
     add_attributes(&mut texts, analyzer, &variant.attributes);
+    for (market, own) in &variant.own_prices {
+        texts.push((fields.own_prices, own.encode(market)));
+    }
     texts
 }
 
@@ -298,6 +316,14 @@ fn add_trusted_label(texts: &mut Texts, analyzer: &Analyzer, label: &str) {
     texts.push((FIELDS.labels, terms));
     texts.push((FIELDS.head, head));
     texts.push((FIELDS.trusted_labels, both));
+}
+
+fn market_numbers(variant: &Variant) -> [u64; MARKET_NUMBERS.len()] {
+    [
+        variant.regular_price.cast_unsigned(),
+        variant.is_disabled.into(),
+        variant.has_image.into(),
+    ]
 }
 
 fn numbers(product: &Product, variant: &Variant, is_first: bool) -> [u64; NUMBERS.len()] {

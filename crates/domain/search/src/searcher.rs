@@ -54,8 +54,17 @@ impl Snapshot {
     pub fn search(&self, query: &Query) -> Result<Results, SearchError> {
         check(query)?;
         let visible = self.with_statuses(&query.statuses);
-        let matches = Matches::find(self, query, &visible)?;
-        let selection = self.select(query, &visible, matches.docs.clone())?;
+        let Some(market) = &query.market else {
+            return self.search_among(query, &visible);
+        };
+        let index = self.in_market(market)?;
+        let for_sale = index.in_market_set(|market| &market.for_sale, true, visible);
+        index.search_among(query, &for_sale)
+    }
+
+    fn search_among(&self, query: &Query, visible: &Docs) -> Result<Results, SearchError> {
+        let matches = Matches::find(self, query, visible)?;
+        let selection = self.select(query, visible, matches.docs.clone())?;
         let total = self.count_products(&selection.docs);
         let starts_with_the_best = query.sort == Sort::Relevance && query.after.is_none();
         let wanted = query.offset + query.limit + 1;
@@ -77,7 +86,7 @@ impl Snapshot {
         Ok(Results {
             hits: hits.collect::<Result<_, _>>()?,
             total,
-            similar: self.similar(query, &matches, &visible, &page)?,
+            similar: self.similar(query, &matches, visible, &page)?,
             facets: facets(self, query, &selection, total),
             prices: self.prices(any_price.as_ref().unwrap_or(&selection.docs)),
             unmatched: selection.unmatched,
@@ -152,7 +161,7 @@ impl Snapshot {
         }
         let mut filters = Vec::new();
         if !query.categories.is_empty() {
-            let docs = self.in_any_category(query, visible, &mut unmatched)?;
+            let docs = self.in_any_category(query, &mut unmatched)?;
             filters.push((Filter::Attribute(String::new()), docs));
         }
         for (name, range) in join_ranges(&query.ranges) {
@@ -184,7 +193,7 @@ impl Snapshot {
             let range = query.price_min.unwrap_or(i64::MIN)..=query.price_max.unwrap_or(i64::MAX);
             filters.push((
                 Filter::Price,
-                self.filter(&unfiltered, |doc| range.contains(&doc.row.price)),
+                self.filter(&unfiltered, |doc| range.contains(&doc.price())),
             ));
         }
         Ok(Selection {
@@ -201,9 +210,10 @@ impl Snapshot {
     fn in_any_category(
         &self,
         query: &Query,
-        visible: &Docs,
         unmatched: &mut BTreeSet<FilterValue>,
     ) -> Result<Docs, SearchError> {
+        // A category exists even in a market that sells none of its products, because all markets share the menu.
+        let visible = self.with_statuses(&query.statuses);
         let mut docs = self.none();
         for key in &query.categories {
             let assigned = self.in_category(key)?;
@@ -211,7 +221,7 @@ impl Snapshot {
                 && let Some(added) = self.added_by_rule(key)?
             {
                 docs.union_with(&added);
-            } else if assigned.is_disjoint(visible) {
+            } else if assigned.is_disjoint(&visible) {
                 unmatched.insert(FilterValue::Category(key.clone()));
             }
             docs.union_with(&assigned);
@@ -252,12 +262,12 @@ impl Snapshot {
 
     /// Returns the range of the prices; `None` if there are none. It skips the blocks of documents that cannot widen the range.
     fn prices(&self, docs: &Docs) -> Option<PriceRange> {
-        let mut range = PriceRange::of(self.docs(docs).next()?.row.price);
+        let mut range = PriceRange::of(self.docs(docs).next()?.price());
         for segment in self.segments.iter() {
             for (block, rows) in segment.blocks(docs) {
-                let known = segment.columns.block_prices[block];
+                let known = segment.block_prices()[block];
                 if known.min < range.min || range.max < known.max {
-                    let prices = rows.map(|row| segment.columns.rows[row].price);
+                    let prices = rows.map(|row| segment.doc(segment.base + row).price());
                     range = prices.fold(range, PriceRange::including);
                 }
             }
@@ -334,7 +344,7 @@ impl Snapshot {
             Sort::Featured => (query.featured.rank(row.id), ""),
             Sort::Newest => (0, ""),
             Sort::Popular => (self.popularity.get(&row.id).copied().unwrap_or(0), ""),
-            Sort::Price | Sort::PriceDescending => (row.price, ""),
+            Sort::Price | Sort::PriceDescending => (doc.price(), ""),
             Sort::Name | Sort::NameDescending => (
                 0,
                 doc.segment.columns.name_keys[row.name_key as usize].as_str(),
@@ -349,15 +359,16 @@ impl Snapshot {
 
     fn hit(&self, best: Doc<'_>, docs: &Docs) -> Result<Hit, SearchError> {
         let variants = || best.variants().filter(|doc| docs.contains(doc.number));
-        let prices = variants().map(|doc| doc.row.price);
+        let prices = variants().map(Doc::price);
         Ok(Hit {
             id: Uuid::from_u128(best.row.id),
             item: self.item(best)?,
-            prices: prices.fold(PriceRange::of(best.row.price), PriceRange::including),
+            prices: prices.fold(PriceRange::of(best.price()), PriceRange::including),
             availability: variants()
                 .map(|doc| self.availability(doc))
                 .max()
                 .unwrap_or(0),
+            for_sale: best.variants_for_sale(),
         })
     }
 

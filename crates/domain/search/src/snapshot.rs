@@ -13,6 +13,7 @@ use tantivy::query::FuzzyTermQuery;
 use tantivy::schema::{Field, Value as _};
 use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
+use crate::markets::{CACHED_MARKETS, MarketCache, MarketColumns, MarketId};
 use crate::model::{PriceRange, SearchError};
 use crate::postings::{BITS, Postings};
 use crate::rules::Rule;
@@ -28,6 +29,8 @@ const CACHED_RULES: usize = 256;
 
 /// A set of documents of a snapshot.
 pub(crate) type Docs = FixedBitSet;
+/// The documents that meet a rule, by category and market.
+type RuleResults = Cache<(String, Option<MarketId>), Arc<Docs>>;
 
 /// A state of the index that can be [searched](Snapshot::search) by any number of threads. Cheap to clone.
 #[derive(Clone)]
@@ -39,19 +42,26 @@ pub struct Snapshot {
     pub(crate) segments: Arc<[Segment]>,
     /// Rules by the key of their category, and the documents that meet them in this state.
     pub(crate) rules: Arc<BTreeMap<String, Rule>>,
-    pub(crate) rule_results: Arc<Cache<String, Arc<Docs>>>,
+    pub(crate) rule_results: Arc<RuleResults>,
+    /// The market of a copy from [`Snapshot::in_market`].
+    pub(crate) market: Option<MarketId>,
     parents: Arc<BTreeMap<String, String>>,
     /// Documents that are not deleted, by their status.
     statuses: Arc<BTreeMap<String, Docs>>,
     searcher: Option<Searcher>,
 }
 
+#[derive(Clone)]
 pub(crate) struct Segment {
     /// Number of its first document, at the start of a block of a set.
     pub(crate) base: usize,
     pub(crate) columns: Arc<Columns>,
     postings: Arc<Postings>,
-    reader: SegmentReader,
+    pub(crate) reader: Arc<SegmentReader>,
+    /// The columns of [`Snapshot::market`].
+    pub(crate) market: Option<Arc<MarketColumns>>,
+    /// The columns of all markets that were searched, which snapshots share.
+    pub(crate) market_cache: Arc<MarketCache>,
 }
 
 /// The fast fields of a segment, unpacked. They never change, so that snapshots share them.
@@ -68,7 +78,7 @@ pub(crate) struct Columns {
     /// The last row of each product.
     product_ends: FixedBitSet,
     /// The lowest and highest price of each block of a set.
-    pub(crate) block_prices: Vec<PriceRange>,
+    block_prices: Vec<PriceRange>,
 }
 
 /// A value of an attribute. A category has an empty name.
@@ -99,6 +109,7 @@ pub(crate) struct Row {
     /// Id of its product.
     pub(crate) id: u128,
     pub(crate) sku: u64,
+    /// The shop's own price. [`Doc::price`] has that of the query's market.
     pub(crate) price: i64,
     /// First row of its product. The rows of a product are adjacent.
     pub(crate) first: u32,
@@ -117,6 +128,25 @@ pub(crate) struct Doc<'a> {
 }
 
 impl<'a> Doc<'a> {
+    /// Returns what a shopper pays.
+    pub(crate) fn price(self) -> i64 {
+        match &self.segment.market {
+            Some(market) => market.prices[self.number - self.segment.base],
+            None => self.row.price,
+        }
+    }
+
+    /// Returns its product's [`Hit::for_sale`](crate::Hit::for_sale).
+    pub(crate) fn variants_for_sale(self) -> Vec<usize> {
+        let Some(market) = &self.segment.market else {
+            return Vec::new();
+        };
+        self.variants()
+            .filter(|doc| market.for_sale.contains(doc.number - self.segment.base))
+            .map(|doc| doc.number - self.first())
+            .collect()
+    }
+
     /// Iterates over the variants of its product.
     pub(crate) fn variants(self) -> impl Iterator<Item = Doc<'a>> {
         let rest = self.first()..self.segment.base + self.segment.columns.rows.len();
@@ -155,6 +185,7 @@ impl Snapshot {
             segments: Arc::default(),
             rules: Arc::default(),
             rule_results: Arc::new(Cache::new(CACHED_RULES)),
+            market: None,
             parents: Arc::default(),
             statuses: Arc::default(),
             searcher: None,
@@ -180,21 +211,28 @@ impl Snapshot {
         let mut base = 0;
         for reader in searcher.segment_readers() {
             let mut known = self.segments.iter();
-            let (columns, postings) =
+            let (columns, postings, market_cache) =
                 match known.find(|segment| segment.reader.segment_id() == reader.segment_id()) {
-                    Some(segment) => (Arc::clone(&segment.columns), Arc::clone(&segment.postings)),
+                    Some(segment) => (
+                        Arc::clone(&segment.columns),
+                        Arc::clone(&segment.postings),
+                        Arc::clone(&segment.market_cache),
+                    ),
                     None => (
                         Arc::new(Columns::read(reader, &self.parents)?),
                         Arc::new(Postings::new(reader.clone())),
+                        Arc::new(Cache::new(CACHED_MARKETS)),
                     ),
                 };
-            let reader = reader.clone();
+            let reader = Arc::new(reader.clone());
             let end = base + columns.rows.len();
             segments.push(Segment {
                 base,
                 columns,
                 postings,
                 reader,
+                market: None,
+                market_cache,
             });
             base = end.next_multiple_of(BITS);
         }
@@ -395,7 +433,7 @@ impl Snapshot {
 
 impl Segment {
     /// Returns the bits of a set from the first document of this segment on.
-    fn part_of<'a>(&self, docs: &'a mut Docs) -> &'a mut [Block] {
+    pub(crate) fn part_of<'a>(&self, docs: &'a mut Docs) -> &'a mut [Block] {
         &mut docs.as_mut_slice()[self.base / BITS..]
     }
 
@@ -415,6 +453,14 @@ impl Segment {
                 rest.map(move |bits| at * BITS + bits.trailing_zeros() as usize),
             )
         })
+    }
+
+    /// Returns the lowest and highest [`Doc::price`] of each block of a set.
+    pub(crate) fn block_prices(&self) -> &[PriceRange] {
+        match &self.market {
+            Some(market) => &market.block_prices,
+            None => &self.columns.block_prices,
+        }
     }
 
     pub(crate) fn doc(&self, number: usize) -> Doc<'_> {

@@ -6,6 +6,7 @@
 
 mod files;
 mod index;
+mod markets;
 mod model;
 mod precision;
 mod relevance;
