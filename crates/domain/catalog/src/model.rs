@@ -28,6 +28,7 @@ pub use image::{
     Original, Rendition, StoredImage,
 };
 pub use inbox::{InboxFile, InboxOrigin, InboxPlace};
+pub(crate) use market::always_converts;
 pub use market::{
     FormerMarket, Market, MarketEntries, MarketEntry, MarketFields, MarketPrice, MarketStatus,
     Rate, Rounding, ShopPrice,

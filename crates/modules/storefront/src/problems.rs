@@ -10,7 +10,7 @@ problem_sets! {
     /// Problems of getting prices and availability.
     AvailabilityProblems = [ShopProblem::UNKNOWN_MARKET];
     /// Problems of a search.
-    SearchProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::SEARCH_DISABLED];
+    SearchProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::UNKNOWN_MARKET, ShopProblem::SEARCH_DISABLED];
     /// Problems of reading the change feed.
     ChangeFeedProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::CURSOR_EXPIRED];
     /// Problems of getting a variant.

@@ -4,6 +4,7 @@ mod bundles;
 mod categories;
 mod documents;
 mod indexer;
+mod markets;
 mod misses;
 mod peers;
 mod rules;
@@ -14,9 +15,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use stanchion_catalog::{CatalogError, ViewContext};
+use stanchion_catalog::{CatalogError, Market, Markets, ViewContext};
 use stanchion_guard::Class;
 use stanchion_search::{Analyzer, FilterValue, Hit, Query, Results, SearchError, Snapshot};
+use stanchion_shop::access::find_market;
 use stanchion_shop::{SearchSection, Shop, ShopError};
 use stanchion_store::Cursors;
 use stanchion_store::feed::Follower;
@@ -56,6 +58,8 @@ pub(crate) enum Latest {
 pub(crate) struct Found {
     /// The state of the index that was searched.
     pub(crate) index: Arc<Index>,
+    /// The requested market in that state.
+    market: Option<Arc<Market>>,
     pub(crate) results: Results,
     pub(crate) next_cursor: Option<String>,
     /// Age of the index, if it is stale.
@@ -98,26 +102,35 @@ pub(crate) struct Index {
     is_damaged: Arc<AtomicBool>,
     pub(crate) categories: Arc<Categories>,
     /// The shop's currency, so that a search needs no database. It is empty until the shop has one, and with it a product.
-    pub(crate) currency: String,
+    currency: String,
+    markets: Markets,
 }
 
-impl Index {
+impl Found {
+    /// Returns the currency of the results.
+    pub(crate) fn currency(&self) -> &str {
+        match &self.market {
+            Some(market) => &market.fields.currency,
+            None => &self.index.currency,
+        }
+    }
+
     /// Builds the item of each hit. A damaged one fails them all, because a page without it would contradict its total.
-    pub(crate) fn items<'a>(
-        &self,
-        hits: &'a [Hit],
-        context: ViewContext<'_>,
-    ) -> Result<Vec<SearchItem<'a>>, ShopError> {
+    pub(crate) fn items<'a>(&'a self, hits: &'a [Hit]) -> Result<Vec<SearchItem<'a>>, ShopError> {
+        let index = &self.index;
+        let context = ViewContext::new(self.market.as_deref());
         let mut items = Vec::with_capacity(hits.len());
         for hit in hits {
-            let item = SearchItem::new(hit, &self.currency, context).map_err(|error| {
-                self.report_damage(&format!("product {} is unreadable: {error}", hit.id))
+            let item = SearchItem::new(hit, &index.currency, context).map_err(|error| {
+                index.report_damage(&format!("product {} is unreadable: {error}", hit.id))
             })?;
             items.push(item);
         }
         Ok(items)
     }
+}
 
+impl Index {
     /// Asks the indexer for a new index, and returns the error for the caller.
     fn report_damage(&self, error: &str) -> ShopError {
         if !self.is_damaged.swap(true, Ordering::Relaxed) {
@@ -198,11 +211,13 @@ impl Search {
     }
 
     /// Searches for a caller, as fresh as the caller needs it, and within the concurrency limit of searches.
+    /// It also checks that the caller may see the market.
     pub(crate) async fn search(
         &self,
         caller: &Caller,
         latest: Latest,
-        query: Query,
+        mut query: Query,
+        market: Option<&str>,
         cursor: Option<&str>,
     ) -> Result<Found, Problem> {
         match latest {
@@ -214,11 +229,18 @@ impl Search {
         }
         // A search must not hold a slot while it waits for the first index.
         let index = self.index().await?;
+        let market = market
+            .map(|key| find_market(&index.markets, key, caller))
+            .transpose()?;
+        query.market = market
+            .clone()
+            .map(|market| markets::to_indexed(market, index.currency.clone()));
         let guard = &self.0.shop.host().guard;
         let slot = guard.admit(Class::Searches, caller).await?;
         let (results, next_cursor) = self.find(&index, query, cursor, slot).await?;
         Ok(Found {
             index,
+            market,
             results,
             next_cursor,
             lag: self.lag(),

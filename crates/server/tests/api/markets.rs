@@ -4,6 +4,7 @@ mod caching;
 mod pages;
 mod past_prices;
 mod privacy;
+mod search;
 mod settings;
 
 use reqwest::Method;

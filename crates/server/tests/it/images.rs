@@ -203,6 +203,41 @@ async fn renditions_are_upright_for_every_orientation() {
 }
 
 #[tokio::test]
+async fn a_market_hides_the_images_of_variants_that_it_does_not_sell() {
+    let client = ImagesClient::open().await;
+    let id = client.product("A-1").await;
+    let mut images = Vec::new();
+    for seed in 1..=4 {
+        let image = client.upload(&id, lamp(seed)).await;
+        images.push(client.rendered(image_id(&image), 6).await["id"].take());
+    }
+    let market = json!({"currency": "CHF", "rate": "1", "follows_sales": true});
+    client.put("/v1/markets/ch", market).await;
+    let pick = |numbers: &[usize]| -> Vec<_> { numbers.iter().map(|at| &images[*at]).collect() };
+    let cases: [[&[usize]; 3]; 5] = [
+        [&[], &[0], &[1, 2]],
+        [&[3], &[0], &[3, 1]],
+        [&[], &[2], &[0, 1]],
+        [&[2], &[0, 1, 2, 3], &[2]],
+        [&[], &[0, 1, 2, 3], &[]],
+    ];
+    for [of_sold, of_withdrawn, expected] in cases {
+        let variants = json!({"variants": [
+            {"sku": "A-1", "options": {"Color": "Blue"}, "image_ids": pick(of_sold)},
+            {"sku": "A-2", "options": {"Color": "Red"}, "image_ids": pick(of_withdrawn), "regular_price": 1, "markets": {"ch": {"enabled": false}}},
+        ]});
+        client
+            .ok(Method::PATCH, &format!("/v1/products/{id}"), variants)
+            .await;
+        let path = format!("/v1/search?market=ch&has_image={}", !expected.is_empty());
+        let found = client.get(&path).await;
+        let shown = found["items"][0]["images"].as_array().expect("an item");
+        let shown: Vec<_> = shown.iter().map(|image| &image["id"]).collect();
+        assert_eq!(shown, pick(expected));
+    }
+}
+
+#[tokio::test]
 async fn images_have_an_alternative_text_a_position_and_the_current_public_url() {
     let cdn = "https://cdn.example.com/shop/";
     let mut client = ImagesClient::with_setting("STANCHION_MEDIA__PUBLIC_URL", cdn).await;

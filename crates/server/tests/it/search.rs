@@ -120,6 +120,30 @@ async fn a_stored_index_learns_of_a_category_that_was_renamed_while_its_server_w
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stored_index_learns_of_a_rate_that_changed_while_its_server_was_down() {
+    let directory = TempDir::new().expect("a directory");
+    let path = directory.path();
+    let other = Server::with_key(serve(path).env("STANCHION_SEARCH__ENABLED", "false")).await;
+    let mut sofa = product("SOFA");
+    sofa["regular_price"] = 1000.into();
+    other.post("/v1/products", sofa).await;
+    let market = json!({"currency": "CHF", "status": "public", "rate": "1", "follows_sales": true});
+    other.put("/v1/markets/ch", market).await;
+    let dearer = "sofa&market=ch&price_min=1100";
+    start(serve(path), (dearer, 0), Some("missing"))
+        .await
+        .stop()
+        .await;
+    let stored = other.request(Method::GET, "/v1/markets/ch").fetch().await;
+    let change = other
+        .request(Method::PUT, "/v1/markets/ch")
+        .header("if-match", &stored.headers()["etag"])
+        .json(&json!({"rate": "1.1"}));
+    assert_eq!(change.fetch().await.status(), 200);
+    start(serve(path), (dearer, 1), None).await.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn slow_a_damaged_item_fails_its_search_until_the_index_is_rebuilt() {
     let directory = TempDir::new().expect("a directory");
     let path = directory.path();
@@ -252,6 +276,8 @@ async fn shoppers_can_search_while_postgres_is_stopped() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let server = Server::with_key(serve(directory.path()).migrating(postgres.url())).await;
     server.product("MUG-1").await;
+    let market = json!({"currency": "CHF", "status": "public", "rate": "1", "follows_sales": true});
+    server.put("/v1/markets/ch", market).await;
     assert_eq!(server.get("/v1/search?q=mug").await["total"], 1);
     postgres.stop().await;
     let is_marked = async || {
@@ -265,6 +291,8 @@ async fn shoppers_can_search_while_postgres_is_stopped() {
         is_stale
     };
     eventually("the results are marked as stale", DEADLINE, is_marked).await;
+    let abroad = server.json("/v1/search?market=ch").await;
+    assert_eq!(abroad["items"][0]["variant"]["price"]["currency"], "CHF");
     assert_eq!(server.json("/v1/search?q=kayak").await["total"], 0);
     server
         .logs("cannot save the counts of missed searches")

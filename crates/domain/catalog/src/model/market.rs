@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
+pub(crate) use self::rate::always_converts;
 pub use self::rate::{Rate, Rounding};
 use super::{Sale, currency};
 

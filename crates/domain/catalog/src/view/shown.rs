@@ -14,7 +14,7 @@ use crate::model::{
 };
 
 /// Number of images in an item of a list: one to show, and one for when the pointer is over it.
-const ITEM_IMAGES: usize = 2;
+pub(super) const ITEM_IMAGES: usize = 2;
 
 /// Everything besides the product that a public view depends on. The default has the shop's own prices.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

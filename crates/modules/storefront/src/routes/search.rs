@@ -9,7 +9,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
-use stanchion_catalog::{Category, CategoryLink, PriceRange, Status, ViewContext};
+use stanchion_catalog::{Category, CategoryLink, PriceRange, Status};
 use stanchion_search::FilterValue;
 use stanchion_shop::UnmatchedFilter;
 use stanchion_shop::access::can_read_inactive;
@@ -152,7 +152,8 @@ struct Correction<'a> {
             `featured` with one `category`, otherwise `newest`. `featured` needs exactly one `category`"),
         ("limit" = Option<u32>, Query, description = "Maximum number of items; default 24", minimum = 1, maximum = 200),
         ("offset" = Option<u32>, Query, description = "Number of items to skip, for page numbers", maximum = 1000),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same text, filters and order"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same text, filters, order and \
+            market"),
         ("on_sale" = Option<bool>, Query, description = "With `true`, only variants whose sale is in effect. \
             With `false`, only those at their regular price"),
         ("attribute_min" = Option<Vec<String>>, Query, description = "Inclusive lower bounds of attributes or options, each as \
@@ -160,6 +161,8 @@ struct Correction<'a> {
         ("attribute_max" = Option<Vec<String>>, Query, description = "Inclusive upper bounds, like `attribute_min`"),
         ("rule" = Option<String>, Query, description = "A category's `rule` as JSON, to preview the products that it would add. \
             Requires `catalog:write`"),
+        ("market" = Option<String>, Query, description = "Key of a market. Only what is for sale there is found, and all prices are \
+            in its currency, including `price_min` and `price_max`"),
     ),
     responses(
         (status = 200, description = "Page of results", body = SearchPage<'static>, headers(
@@ -179,6 +182,7 @@ pub(crate) async fn search_products(
     parameters.check_switches(&storefront)?;
     let SearchParameters {
         query,
+        market,
         cursor,
         filters,
     } = parameters;
@@ -187,12 +191,12 @@ pub(crate) async fn search_products(
     let categories = query.categories.clone();
     let is_first_page = cursor.is_none() && query.offset == 0;
     let shoppers_text = (is_first_page && !can_read_inactive(&caller)).then(|| query.text.clone());
-    let found = search.search(&caller, latest, query, cursor.as_deref());
+    let found = search.search(&caller, latest, query, market.as_deref(), cursor.as_deref());
     let found = found.await?;
     if let Some(text) = shoppers_text {
         search.count_miss(&text, &found.results);
     }
-    let page = page(&found, &categories, &filters, ViewContext::default())?;
+    let page = page(&found, &categories, &filters)?;
     let response = request.respond_uncached(&storefront, json(&page).map_err(to_problem)?);
     Ok(match found.lag {
         Some(age) => with_status(response, Source::Stale(age)),
@@ -213,7 +217,6 @@ fn page<'a>(
     found: &'a Found,
     categories: &BTreeSet<String>,
     filters: &SentFilters,
-    context: ViewContext<'_>,
 ) -> Result<SearchPage<'a>, Problem> {
     let Found { index, results, .. } = found;
     let link = |category: &Category| CategoryLink {
@@ -266,15 +269,15 @@ fn page<'a>(
     });
     let corrected = results.corrected.iter();
     Ok(SearchPage {
-        items: index.items(&results.hits, context)?,
+        items: found.items(&results.hits)?,
         total: results.total,
-        similar: index.items(&results.similar, context)?,
+        similar: found.items(&results.similar)?,
         category,
         unmatched_filters: filters.unmatched(&results.unmatched),
         facets: facets.collect(),
         price_range: results
             .prices
-            .map(|range| PriceRange::new(range.min, range.max, &index.currency)),
+            .map(|range| PriceRange::new(range.min, range.max, found.currency())),
         corrected_words: corrected
             .map(|(from, to)| Correction { from, to })
             .collect(),

@@ -1,5 +1,7 @@
 //! Products as documents of the index, and hits as items of a response.
 
+use std::collections::HashSet;
+
 use serde::Serialize;
 use stanchion_catalog::{
     Attributes, Audience, IndexedItem, ItemRecords, PriorPrices, Product, ProductItem, Scalar,
@@ -8,6 +10,8 @@ use stanchion_catalog::{
 use stanchion_search::{Attribute, Hit, SearchError, Writer};
 use stanchion_shop::Availability;
 use utoipa::ToSchema;
+
+use super::markets::own_prices;
 
 /// The meaning of each availability in the index.
 pub(super) const LEVELS: [Availability; 4] = [
@@ -33,11 +37,11 @@ impl<'a> SearchItem<'a> {
     pub(super) fn new(
         hit: &'a Hit,
         currency: &str,
-        context: ViewContext<'_>,
+        context: ViewContext<'a>,
     ) -> serde_json::Result<Self> {
         let prices = hit.prices.min..=hit.prices.max;
         Ok(Self {
-            item: IndexedItem::new(&hit.item, prices, currency, context)?,
+            item: IndexedItem::new(&hit.item, prices, &hit.for_sale, currency, context)?,
             availability: LEVELS[usize::from(hit.availability).min(LEVELS.len() - 1)],
         })
     }
@@ -61,11 +65,24 @@ fn to_indexed(product: &Product, records: ItemRecords) -> stanchion_search::Prod
     let images = product
         .shown_to(Audience::Public(ViewContext::default()))
         .ready_images();
+    let of_variants: HashSet<_> = product
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.fields.image_ids)
+        .collect();
+    // A market hides an image that shows only variants which it does not sell.
+    let has_image = |variant: &Variant| {
+        images.iter().any(|image| {
+            !of_variants.contains(&image.id) || variant.fields.image_ids.contains(&image.id)
+        })
+    };
     let variants = product
         .variants
         .iter()
         .zip(records.variants)
-        .map(|(variant, record)| to_indexed_variant(variant, fields.status, record));
+        .map(|(variant, record)| {
+            to_indexed_variant(variant, fields.status, has_image(variant), record)
+        });
     stanchion_search::Product {
         id: product.id,
         slug: fields.slug.clone(),
@@ -83,6 +100,7 @@ fn to_indexed(product: &Product, records: ItemRecords) -> stanchion_search::Prod
 fn to_indexed_variant(
     variant: &Variant,
     status: Status,
+    has_image: bool,
     record: String,
 ) -> stanchion_search::Variant {
     let fields = &variant.fields;
@@ -102,6 +120,10 @@ fn to_indexed_variant(
         attributes: values(&fields.attributes).chain(options).collect(),
         price: variant.price.amount,
         is_on_sale: variant.price.compare_at.is_some(),
+        regular_price: fields.regular_price,
+        own_prices: own_prices(variant),
+        is_disabled: !fields.enabled,
+        has_image,
         status: status.to_owned(),
         is_always_available: !fields.track_stock && fields.components.is_empty(),
         item: record,

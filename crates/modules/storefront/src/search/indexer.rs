@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use metrics::{counter, gauge};
-use stanchion_catalog::{CATEGORY_TOPIC, Product, SYNONYMS_TOPIC, TOPIC};
+use stanchion_catalog::{CATEGORY_TOPIC, MARKET_TOPIC, Markets, Product, SYNONYMS_TOPIC, TOPIC};
 use stanchion_kernel::Uuid;
 use stanchion_search::{Location, SearchError, Writer};
 use stanchion_shop::ShopError;
@@ -135,6 +135,7 @@ struct Indexer<'a> {
     /// Products of renamed or moved categories. They stay here until their new state is committed, so that an error loses none.
     outdated: BTreeSet<Uuid>,
     currency: String,
+    markets: Markets,
     bundles: Bundles,
     is_damaged: Arc<AtomicBool>,
     /// Monotonic times at which the indexer has begun to follow the feed, and of the last commit.
@@ -236,6 +237,7 @@ impl<'a> Indexer<'a> {
             categories: Arc::default(),
             outdated: BTreeSet::new(),
             currency: String::new(),
+            markets: Markets::default(),
             bundles: Bundles::default(),
             is_damaged: Arc::default(),
             following_since: now,
@@ -271,6 +273,7 @@ impl<'a> Indexer<'a> {
         let mut ids = BTreeSet::new();
         let mut levels = Vec::new();
         let mut has_categories = false;
+        let mut has_markets = false;
         let mut has_popularity = false;
         let mut has_synonyms = false;
         for change in page.entries.iter().map(|entry| &entry.change) {
@@ -280,6 +283,7 @@ impl<'a> Indexer<'a> {
                 (PURGE, Ok(id)) if id.is_nil() => has_popularity = true,
                 (TOPIC | PURGE, Ok(id)) => _ = ids.insert(id),
                 (CATEGORY_TOPIC, _) => has_categories = true,
+                (MARKET_TOPIC, _) => has_markets = true,
                 (SYNONYMS_TOPIC, _) => has_synonyms = true,
                 (stanchion_stock::TOPIC, _) => {
                     levels.push((key.clone(), Level::of_change(change)));
@@ -292,6 +296,10 @@ impl<'a> Indexer<'a> {
         }
         let ids: Vec<_> = ids.union(&self.outdated).copied().collect();
         self.replace(&ids).await?;
+        // The products can be newer than this page, so their prices may be meant for a market that has just become private.
+        if has_markets || (!ids.is_empty() && self.has_outdated_market().await?) {
+            self.load_markets().await?;
+        }
         if has_popularity {
             self.load_popularity().await?;
         }
@@ -345,6 +353,7 @@ impl<'a> Indexer<'a> {
         if let Some(currency) = self.search.shop.catalog().currency().await? {
             self.currency = currency;
         }
+        self.load_markets().await?;
         self.load_popularity().await?;
         self.load_synonyms().await?;
         let stock = self.search.shop.stock().backend();
@@ -377,6 +386,25 @@ impl<'a> Indexer<'a> {
         self.outdated.extend(outdated);
         self.categories = Arc::new(categories);
         Ok(())
+    }
+
+    async fn load_markets(&mut self) -> Result<(), Failure> {
+        let catalog = self.search.shop.catalog();
+        self.markets = catalog.markets_with_former_values().await?;
+        Ok(())
+    }
+
+    /// Whether one of the known markets has changed. This also lets a new rate overtake a large import.
+    async fn has_outdated_market(&self) -> Result<bool, Failure> {
+        if self.markets.is_empty() {
+            return Ok(false);
+        }
+        let stored = self.search.shop.catalog().markets().await?;
+        let stored_version = |key: &str| stored.get(key).map(|market| market.version);
+        Ok(self
+            .markets
+            .iter()
+            .any(|known| stored_version(&known.key) != Some(known.version)))
     }
 
     async fn load_popularity(&self) -> Result<(), Failure> {
@@ -443,6 +471,7 @@ impl<'a> Indexer<'a> {
             snapshot,
             categories: Arc::clone(&self.categories),
             currency: self.currency.clone(),
+            markets: self.markets.clone(),
             is_damaged: Arc::clone(&self.is_damaged),
         };
         self.search.state.send_modify(|state| {

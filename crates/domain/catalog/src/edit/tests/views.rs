@@ -173,7 +173,8 @@ fn an_item_from_the_index_equals_that_of_a_list() {
         let listed = product.shown_to(PUBLIC).item().unwrap();
         let prices = listed.price_range.min..=listed.price_range.max;
         let records = records(&product, 0);
-        let indexed = IndexedItem::new(&records, prices, "EUR", ViewContext::new(None)).unwrap();
+        let indexed =
+            IndexedItem::new(&records, prices, &[], "EUR", ViewContext::new(None)).unwrap();
         assert_eq!(
             fields(serde_json::to_string(&indexed).unwrap()),
             fields(serde_json::to_string(&listed).unwrap())
@@ -184,15 +185,16 @@ fn an_item_from_the_index_equals_that_of_a_list() {
 #[test]
 fn the_prices_of_an_indexed_item_are_derived_when_it_is_read() {
     let records = records(&lamp(), 0);
-    let item = IndexedItem::new(&records, 1900..=1900, "JPY", ViewContext::new(None)).unwrap();
+    let item = IndexedItem::new(&records, 1900..=1900, &[], "JPY", ViewContext::new(None)).unwrap();
     let expected = json!({"amount": 1900, "decimal": "1900", "currency": "JPY", "compare_at": {"amount": 4999, "decimal": "4999"}});
     assert_eq!(json!(item)["variant"]["price"], expected);
 }
 
 #[test]
 fn incomplete_or_surplus_records_are_an_error() {
-    let is_valid =
-        |records: &str| IndexedItem::new(records, 0..=0, "EUR", ViewContext::new(None)).is_ok();
+    let is_valid = |records: &str| {
+        IndexedItem::new(records, 0..=0, &[], "EUR", ViewContext::new(None)).is_ok()
+    };
     let records = records(&lamp(), 0);
     assert!(is_valid(&records));
     assert!(!is_valid(&records.repeat(2)));

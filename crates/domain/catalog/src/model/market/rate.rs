@@ -6,6 +6,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::model::currency;
 use crate::model::price::MAX_AMOUNT;
 
 const PLACES: usize = 12;
@@ -33,6 +34,14 @@ impl Rate {
         let rounded = i64::try_from(exact.checked_add(unit / 2)? / unit).ok()?;
         (rounded <= MAX_AMOUNT).then_some(rounded.max(amount.signum()))
     }
+}
+
+/// Whether an amount in this currency is so small that no market's rate can make it overflow.
+pub(crate) fn always_converts(amount: i64, code: &str) -> bool {
+    const MAX_DECIMALS: u32 = 3;
+    Rate(MAX_RATE)
+        .convert(amount, currency::decimals(code), MAX_DECIMALS)
+        .is_some()
 }
 
 impl FromStr for Rate {

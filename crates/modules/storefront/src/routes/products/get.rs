@@ -127,7 +127,7 @@ async fn read(
 }
 
 /// Reads the shopper's page in a market, also for an editor. A product of which nothing is for sale there has none.
-async fn read_in_market(
+pub(super) async fn read_in_market(
     storefront: &Storefront,
     caller: &Caller,
     request: &CacheHeaders,

@@ -3,18 +3,19 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
-use stanchion_catalog::{Status, ViewContext};
+use stanchion_catalog::Status;
 use stanchion_kernel::Uuid;
 use stanchion_search::{Query, Sort};
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::extract::{ProductPath, ProductRef};
-use stanchion_shop::problems::{ReadProblems, to_problem};
+use stanchion_shop::problems::to_problem;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Parameters, number, once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
-use super::get::load;
+use super::get::{load, read_in_market};
+use crate::problems::PageProblems;
 use crate::routes::caching::CacheHeaders;
 use crate::search::{Found, Latest, SearchItem};
 use crate::{Freshness, Storefront, json};
@@ -36,6 +37,7 @@ pub(crate) struct RelatedProducts<'a> {
     params(
         ProductPath,
         ("limit" = Option<u32>, Query, description = "Maximum number of products; default 8", minimum = 1, maximum = 24),
+        ("market" = Option<String>, Query, description = "Key of a market. The list then has only what is for sale there, at its prices"),
     ),
     responses(
         (status = 200, description = "Related products", body = RelatedProducts<'static>, headers(
@@ -44,7 +46,7 @@ pub(crate) struct RelatedProducts<'a> {
         )),
         (status = 404, description = "Not found (`not-found`)", body = stanchion_web::problem::ProblemSchema,
             content_type = "application/problem+json"),
-        ReadProblems,
+        PageProblems,
     ))]
 pub(crate) async fn list_related_products(
     State(storefront): State<Arc<Storefront>>,
@@ -53,36 +55,67 @@ pub(crate) async fn list_related_products(
     request: CacheHeaders,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let limit = parse_limit(parameters)?;
+    let (limit, market) = parse(parameters)?;
     let freshness = request.freshness.unwrap_or(Freshness::Known);
-    let found = Box::pin(load(&storefront, &caller, &product, freshness)).await?;
+    let found = match &market {
+        Some(key) => {
+            Box::pin(read_in_market(
+                &storefront,
+                &caller,
+                &request,
+                &product,
+                key,
+            ))
+            .await?
+        }
+        None => Box::pin(load(&storefront, &caller, &product, freshness)).await?,
+    };
     let page = found
         .value
         .filter(|page| page.is_public || can_read_inactive(&caller))
         .ok_or(ProblemKind::NOT_FOUND)?;
+    // A storefront that reloads its pages after `market.updated` would otherwise keep the old rate until the next event.
+    let latest = if market.is_some() && request.freshness.is_some() {
+        Latest::Preferred
+    } else {
+        Latest::Optional
+    };
     let related = match page.main_category.clone() {
-        Some(category) => find(&storefront, &caller, page.id, category, limit).await,
+        Some(category) => {
+            find(
+                &storefront,
+                &caller,
+                latest,
+                market.as_deref(),
+                page.id,
+                category,
+                limit,
+            )
+            .await
+        }
         None => None,
     };
-    let context = ViewContext::default();
     let items = related
         .as_ref()
-        .and_then(|found| found.index.items(&found.results.hits, context).ok())
+        .and_then(|found| found.items(&found.results.hits).ok())
         .unwrap_or_default();
     let body = json(&RelatedProducts { items }).map_err(to_problem)?;
     Ok(request.respond_uncached(&storefront, body))
 }
 
-fn parse_limit(parameters: Parameters) -> Result<usize, Problem> {
+/// Reads `limit` and `market`.
+fn parse(parameters: Parameters) -> Result<(usize, Option<String>), Problem> {
     let mut limit = None;
+    let mut market = None;
     for (name, value) in parameters {
         match name.as_str() {
             "limit" => once(&mut limit, &name, number(&name, &value)?)?,
+            "market" => once(&mut market, &name, value)?,
             _ => return Err(unknown(&name)),
         }
     }
     match limit.unwrap_or(DEFAULT_LIMIT) {
-        limit @ 1..=MAX_LIMIT => Ok(limit as usize),
+        limit @ 1..=MAX_LIMIT => Ok((limit as usize, market)),
         _ => Err(Problem::new(ProblemKind::BAD_REQUEST).detail("`limit` must be from 1 to 24")),
     }
 }
@@ -91,6 +124,8 @@ fn parse_limit(parameters: Parameters) -> Result<usize, Problem> {
 async fn find(
     storefront: &Storefront,
     caller: &Caller,
+    latest: Latest,
+    market: Option<&str>,
     id: Uuid,
     category: String,
     limit: usize,
@@ -105,7 +140,7 @@ async fn find(
     };
     let search = storefront
         .search
-        .search(caller, Latest::Optional, query, None);
+        .search(caller, latest, query, market, None);
     let mut found = search.await.ok()?;
     found.results.hits.retain(|hit| hit.id != id);
     found.results.hits.truncate(limit);

@@ -50,6 +50,7 @@ impl ToSchema for SortName {}
 #[derive(Default)]
 pub(super) struct SearchParameters {
     pub(super) query: Query,
+    pub(super) market: Option<String>,
     pub(super) cursor: Option<String>,
     pub(super) filters: SentFilters,
 }
@@ -76,6 +77,7 @@ impl SearchParameters {
                 "sort" => once(&mut sort, &name, parse_sort(&value)?)?,
                 "limit" => once(&mut limit, &name, number(&name, &value)?)?,
                 "offset" => once(&mut offset, &name, number(&name, &value)?)?,
+                "market" => once(&mut read.market, &name, value)?,
                 "cursor" => once(&mut read.cursor, &name, value)?,
                 _ => read.add_filter(&name, &value)?,
             }
