@@ -165,6 +165,13 @@ fn lookups() -> Vec<Case> {
         (&categories::IN_USE, vec![], "category"),
         (&prices::ANY_DUE, vec![], "variants_by_price_change"),
         (&prices::LOCK_DUE, vec![], "variants_by_price_change"),
+        (&prices::ANY_DUE, vec![], "variants_by_market_change"),
+        (
+            &prices::LOCK_DUE,
+            vec!["markets"],
+            "variants_by_market_change",
+        ),
+        (&prices::SCHEDULE_MARKETS, vec![], "variants"),
         (&prices::REPRICE, vec![], "variants_by_product"),
         (&prices::history::FORMER, vec![], "variant_id"),
         (&prices::prior::PERIODS, vec![], "variant_id"),

@@ -3,21 +3,26 @@
 //! The price that is paid is a column. The database generates it from the regular price and the sale, as of the row's last write, together
 //! with the time at which it will change. When that time has come, one server touches the variant and announces its product like any other
 //! change. Nothing is scheduled in memory, so a boundary that passes during downtime, or after a backup was taken, is not missed.
+//!
+//! Sales in markets are JSON, so the server computes their next date, `markets_change_at`. A write by release 0.2 changes neither.
 
 pub(crate) mod history;
 pub(crate) mod prior;
 pub(crate) mod timeline;
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use futures_util::future::BoxFuture;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::query::{Query, Row};
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::{Statement, StoreError, Tx};
 
 pub use history::{PriceChange, PriceHistory};
 pub use prior::{PartialPriorPrice, PriorPrice, PriorPrices};
 pub use timeline::PriceTimeline;
 
-use crate::model::currency;
+use crate::model::{currency, next_sale_date};
 use crate::row::read_id;
 use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError, Variant};
@@ -38,14 +43,16 @@ pub(crate) static USED_CURRENCY: Statement = statement(
     "product_currency",
     "SELECT currency FROM stanchion_catalog.variants ORDER BY sku LIMIT 1",
 );
-pub(crate) static ANY_DUE: Statement = statement(
-    "product_sale_due",
-    "SELECT 1 FROM stanchion_catalog.variants WHERE price_changes_at <= now() ORDER BY price_changes_at LIMIT 1",
-);
+pub(crate) static ANY_DUE: Statement =
+    statement("product_sale_due", include_str!("prices/any_due.sql"));
 pub(crate) static LOCK_DUE: Statement =
     statement("product_lock_due", include_str!("prices/lock_due.sql"));
 pub(crate) static REPRICE: Statement =
     statement("product_reprice", include_str!("prices/reprice.sql"));
+pub(crate) static SCHEDULE_MARKETS: Statement = statement(
+    "product_reprice",
+    "UPDATE stanchion_catalog.variants SET markets_change_at = repriced_at + $2 WHERE id {in ids $1}",
+);
 const NOW: &str = "SELECT now() AS read_at";
 
 impl Catalog {
@@ -79,7 +86,7 @@ impl Catalog {
         }
     }
 
-    /// Updates the prices of up to 500 products in which a sale has started or ended, and returns the number of those products.
+    /// Updates the prices of up to 1,000 products in which a sale has started or ended, and returns the number of those products.
     ///
     /// Each gets one new revision and one entry in the change feed, even if several servers call this at once. That is not an edit, so the
     /// preconditions of editors stay valid. A product that another client has locked is left for a later call.
@@ -90,14 +97,17 @@ impl Catalog {
             return Ok(0);
         }
         let mut tx = self.store.begin().await?;
-        let locked = LOCK_DUE.query().run_in(&mut tx, read_id).await?;
+        let mut locked = LOCK_DUE.query().run_in(&mut tx, read_id).await?;
+        let in_markets = LOCK_DUE.query_with(&["markets"]);
+        locked.extend(in_markets.run_in(&mut tx, read_id).await?);
         let reprice = REPRICE.query().bind(json(&locked));
-        let repriced = reprice.run_in(&mut tx, |row| row.get::<Uuid>("product_id"));
-        let repriced = repriced.await?;
+        let repriced = reprice.run_in(&mut tx, Repriced::read).await?;
         if repriced.is_empty() {
             return Ok(0);
         }
-        let revisions = self.touch_all(&mut tx, &repriced).await?;
+        schedule_markets(&mut tx, &repriced).await?;
+        let products: Vec<Uuid> = repriced.iter().map(|variant| variant.product_id).collect();
+        let revisions = self.touch_all(&mut tx, &products).await?;
         tx.commit().await?;
         Ok(revisions.len())
     }
@@ -129,6 +139,47 @@ impl Catalog {
         let mut times = query.read(&self.store, |row| row.time("read_at")).await?;
         Ok(times.pop().unwrap_or_default())
     }
+}
+
+/// A variant in which a sale has just started or ended.
+struct Repriced {
+    id: Uuid,
+    product_id: Uuid,
+    /// Whether its `markets_change_at` is no longer right.
+    is_outdated: bool,
+    /// Time until the next sale date in any market.
+    next_in: Option<Duration>,
+}
+
+impl Repriced {
+    fn read(row: &Row<'_>) -> Result<Self, StoreError> {
+        // Damaged entries must not hold up other prices. The write that repairs them sets the date again.
+        let markets = serde_json::from_str(&row.lossy_text("markets")?).unwrap_or_default();
+        let now = row.time("repriced_at")?;
+        let next = next_sale_date(&markets, now);
+        Ok(Self {
+            id: row.get("id")?,
+            product_id: row.get("product_id")?,
+            is_outdated: next != row.optional_time("markets_change_at")?,
+            next_in: next.map(|date| date.since(now)),
+        })
+    }
+}
+
+/// Moves `markets_change_at` to the next date. Sales that start together mostly end together, so this needs few statements.
+async fn schedule_markets(tx: &mut Tx, variants: &[Repriced]) -> Result<(), StoreError> {
+    let mut groups: BTreeMap<Option<Duration>, Vec<Uuid>> = BTreeMap::new();
+    for variant in variants.iter().filter(|variant| variant.is_outdated) {
+        groups.entry(variant.next_in).or_default().push(variant.id);
+    }
+    for (next_in, ids) in groups {
+        let schedule = SCHEDULE_MARKETS
+            .query()
+            .bind(json(&ids))
+            .bind_duration(next_in);
+        schedule.run_in(tx, |_| Ok(())).await?;
+    }
+    Ok(())
 }
 
 pub(crate) fn read_currency(row: &Row<'_>) -> Result<String, StoreError> {
