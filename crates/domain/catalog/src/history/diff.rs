@@ -19,6 +19,8 @@ pub(super) const VARIANT: &str = "variant";
 const IMAGES: &str = "images";
 /// Maps whose entries count as fields, so that an edit of one attribute does not block the undo of another.
 const NESTED: [&str; 2] = ["attributes", "private_attributes"];
+/// Each field of each entry counts, as in `markets.us.sale`, so that a later regular price does not block the undo of a sale.
+const MARKETS: &str = "markets";
 
 /// The fields that are set, by name.
 pub(super) type Values = BTreeMap<String, Value>;
@@ -69,7 +71,8 @@ pub struct CatalogChange {
 /// A field with its values before and after a change.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct FieldDiff {
-    /// Name of the field, `attributes.NAME`, `private_attributes.NAME`, `images`, or `variant` for an added or removed variant.
+    /// Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `images`, or `variant` for an added or
+    /// removed variant.
     #[schema(example = "regular_price")]
     pub field: String,
     /// Id of the variant that has the field.
@@ -267,6 +270,16 @@ pub(super) fn flatten(fields: &impl Serialize) -> Values {
                     values.insert(format!("{name}.{key}"), value);
                 }
             }
+            Value::Object(entries) if name == MARKETS => {
+                for (key, entry) in entries {
+                    for (field, value) in flatten(&entry) {
+                        // A variant without an entry is enabled too, so its first own price does not change that.
+                        if field != "enabled" || value == Value::Bool(false) {
+                            values.insert(format!("{MARKETS}.{key}.{field}"), value);
+                        }
+                    }
+                }
+            }
             value => {
                 values.insert(name, value);
             }
@@ -281,6 +294,10 @@ pub(super) fn unflatten<T: DeserializeOwned>(values: Values) -> Result<T, Catalo
     for (name, value) in values {
         match name.split_once('.') {
             Some((map, key)) if NESTED.contains(&map) => fields[map][key] = value,
+            Some((MARKETS, path)) => {
+                let (key, field) = path.rsplit_once('.').unwrap_or((path, ""));
+                fields[MARKETS][key][field] = value;
+            }
             _ => fields[name.as_str()] = value,
         }
     }
