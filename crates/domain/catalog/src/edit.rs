@@ -9,6 +9,7 @@
 
 mod description;
 mod fields;
+mod markets;
 mod price;
 mod sale;
 
@@ -23,14 +24,17 @@ use crate::model::limits::MAX_VARIANTS;
 use crate::model::{
     FieldError, Product, ProductFields, Variant, VariantFields, normalize_sku, reject,
 };
-use crate::{Audience, CatalogError, Precondition, ProductInput, VariantInput, ViewContext};
+use crate::{
+    Audience, CatalogError, Markets, Precondition, ProductInput, VariantInput, ViewContext,
+};
 
 /// The fields of a variant that can stand at the top level. The others would be ambiguous or pointless there.
-pub const FLAT_FIELDS: [&str; 11] = [
+pub const FLAT_FIELDS: [&str; 12] = [
     "sku",
     "enabled",
     "regular_price",
     "sale",
+    "markets",
     "price",
     "cost",
     "barcode",
@@ -74,13 +78,17 @@ pub enum EditKind {
     /// A line of an import. It merges like a patch, but may come from an export of any shop, so it ignores read-only fields, versions,
     /// and unknown ids.
     Line,
-    /// Like `Line`, but the fields that it omits get their defaults. The slug and the other variants stay.
+    /// Like `Line`, but the fields that it omits get their defaults. The slug, other variants and other markets stay.
     CompleteLine,
 }
 
 impl EditKind {
     fn is_line(self) -> bool {
         matches!(self, Self::Line | Self::CompleteLine)
+    }
+
+    fn merges(self) -> bool {
+        matches!(self, Self::Patch | Self::Line)
     }
 
     fn ignores_read_only(self) -> bool {
@@ -196,7 +204,27 @@ impl ProductEdit {
         variants.filter_map(|variant| Some((&*variant.pointer, variant.stock.as_ref()?)))
     }
 
-    /// Applies the document to a stored product, or creates one from it.
+    /// Whether the document has entries for markets, so that it needs [`ProductEdit::apply_in`].
+    pub fn names_markets(&self) -> bool {
+        self.variants
+            .iter()
+            .any(|variant| variant.fields.contains_key("markets"))
+    }
+
+    /// Like [`ProductEdit::apply_in`], for a document that names no market.
+    ///
+    /// # Errors
+    /// Those of [`ProductEdit::apply_in`].
+    pub fn apply(
+        &self,
+        current: Option<&Product>,
+        precondition: &Precondition,
+        now: Timestamp,
+    ) -> Result<ProductInput, CatalogError> {
+        self.apply_in(&Markets::default(), current, precondition, now)
+    }
+
+    /// Applies the document to a stored product, or creates one from it, in a shop with these `markets`.
     ///
     /// `precondition` guards the product's own fields, and each variant that the document writes or removes without its `version`.
     /// `now` decides whether a stored sale has ended.
@@ -204,8 +232,9 @@ impl ProductEdit {
     /// # Errors
     /// [`CatalogError::Changed`], [`CatalogError::Invalid`], [`CatalogError::NotFound`] if the variant of [`ProductEdit::of_variant`] is
     /// gone, or [`CatalogError::Unreadable`] unless the document overwrites all unreadable fields.
-    pub fn apply(
+    pub fn apply_in(
         &self,
+        markets: &Markets,
         current: Option<&Product>,
         precondition: &Precondition,
         now: Timestamp,
@@ -256,7 +285,12 @@ impl ProductEdit {
             if errors.len() >= MAX_ERRORS {
                 break;
             }
-            let fields = self.variant_fields(edit, current, stored, now, &mut input, &mut errors);
+            let mut fields =
+                self.variant_fields(edit, current, stored, now, &mut input, &mut errors);
+            if let Some(sent) = edit.fields.get("markets") {
+                let found = markets::apply(&mut fields.markets, sent, markets, self.kind, now);
+                errors.extend(found.into_iter().map(|error| error.within(&edit.pointer)));
+            }
             let variant = VariantInput {
                 id: stored.map(|variant| variant.id),
                 fields,
@@ -373,6 +407,8 @@ impl ProductEdit {
         stored: &[Option<&Variant>],
     ) -> Result<(), CatalogError> {
         let overwrites = |fields: &Object, name: &str| match self.kind {
+            // Naming one market must not discard the others, which may still be recovered from the damaged text.
+            _ if name == "markets" => fields.get(name).is_some_and(Value::is_null),
             EditKind::CompleteLine => true,
             EditKind::Create | EditKind::Put => fields.contains_key(name),
             // An object would be merged into the placeholder.
@@ -418,7 +454,7 @@ impl ProductEdit {
         Ok(())
     }
 
-    /// Applies the edit of one variant. A `price` that was sent back states its currency.
+    /// Applies the edit of one variant, apart from its markets. A `price` that was sent back states its currency.
     fn variant_fields(
         &self,
         edit: &VariantEdit,
@@ -430,6 +466,7 @@ impl ProductEdit {
     ) -> VariantFields {
         let mut found = Vec::new();
         let mut document = edit.fields.clone();
+        document.remove("markets");
         if let Some(sent) = document.remove("price") {
             let echo = price::Echo::unchanged(&sent, &document, stored, input.currency.as_deref());
             match echo.filter(|_| self.kind.ignores_read_only()) {
@@ -437,8 +474,8 @@ impl ProductEdit {
                 None => reject(&mut found, "/price", price::READ_ONLY),
             }
         }
-        sale::clear_ended_dates(&mut document, stored, now);
         let before = stored.map(|variant| &variant.fields);
+        sale::clear_ended_dates(&mut document, before.and_then(|old| old.sale), now);
         let mut fields = fields::of_variant(before, &document, self.kind, &mut found);
         // An image may have been deleted since the document was read.
         if self.kind.ignores_read_only() {

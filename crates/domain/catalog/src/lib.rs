@@ -67,7 +67,8 @@ pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH, MAX_FEATURED, slugify};
 pub use unreadable::{Unreadable, unreadable_in_file};
 pub use variants::{PricedVariants, UNTRACKED_POSTGRES, UNTRACKED_SQLITE};
 pub use view::{
-    Audience, IndexedItem, ItemRecords, MarketInputs, ProductDetails, ProductItem, ProductSummary,
-    ProductView, ShownProduct, ShownVariant, StandaloneVariant, VariantView, ViewContext,
+    Audience, IndexedItem, ItemRecords, MarketEntryView, MarketInputs, ProductDetails, ProductItem,
+    ProductSummary, ProductView, ShownProduct, ShownVariant, StandaloneVariant, VariantView,
+    ViewContext,
 };
 pub use write::{ProductInput, Saved, VariantInput, VariantWrite, Write, prepare};

@@ -14,8 +14,8 @@ use stanchion_store::query::Row;
 use stanchion_store::{Dialect, StoreError};
 
 use crate::model::{
-    Category, FoundVariant, Image, Price, Private, Product, ProductFields, ProductLink, Revision,
-    Sale, Status, Variant, VariantFields,
+    Category, FoundVariant, Image, MarketEntries, Price, Private, Product, ProductFields,
+    ProductLink, Revision, Sale, Status, Variant, VariantFields,
 };
 use crate::sql::json;
 
@@ -139,7 +139,7 @@ fn read_variant(reader: &mut Reader<'_>) -> Result<Variant, StoreError> {
         description: reader.text("description")?,
         regular_price: row.get("regular_price")?,
         sale: read_sale(row)?,
-        markets: reader.json("markets")?,
+        markets: reader.markets()?,
         cost: Private(row.get("cost")?),
         barcode: reader.optional_text("barcode")?,
         weight_grams: row.get("weight_grams")?,
@@ -306,6 +306,19 @@ impl<'a> Reader<'a> {
             self.reject(column);
             T::default()
         }))
+    }
+
+    /// Reads a variant's entries. No constraint keeps a negative price out of JSON, so such a price counts as unreadable.
+    fn markets(&mut self) -> Result<MarketEntries, StoreError> {
+        let mut entries: MarketEntries = self.json("markets")?;
+        if entries
+            .values()
+            .any(|entry| !entry.invalid_fields().is_empty())
+        {
+            self.reject("markets");
+            entries.clear();
+        }
+        Ok(entries)
     }
 
     /// Reads the images. An unreadable one keeps its id, so that it can be deleted.

@@ -6,6 +6,8 @@ mod cached;
 mod indexed;
 mod shown;
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
@@ -148,6 +150,10 @@ pub struct VariantView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub lowest_prior_price: Option<Money>,
+    /// Its own prices, and whether it is for sale, by the key of a market. Only callers with `catalog:write` get them, with `details=true`
+    /// or in an export.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub markets: BTreeMap<String, MarketEntryView>,
     /// The shop's cost for one unit, in minor units. Only callers with `catalog:write` get it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 2150)]
@@ -177,6 +183,27 @@ pub struct VariantView {
     pub private_attributes: Option<Attributes>,
     /// The version of the product in which this variant was last edited. Send it back with a change of the variant.
     pub version: i64,
+}
+
+/// What a variant has of its own in one market. Amounts are in minor units of that market's currency.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = MarketEntry)]
+#[non_exhaustive]
+pub struct MarketEntryView {
+    /// Price without a sale, 0 to 10^15. Without it, the shop's price is converted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 3500)]
+    pub regular_price: Option<i64>,
+    /// A reduced price. While it is in effect, it replaces the shop's sale.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sale: Option<Sale>,
+    /// Whether the variant is for sale in this market; the default is `true`.
+    #[schema(required = false)]
+    pub enabled: bool,
+    /// ISO 4217 code of the market's currency. Exports state it, and a write fails if it is wrong.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(pattern = "^[A-Z]{3}$", example = "USD")]
+    pub currency: Option<String>,
 }
 
 impl VariantView {

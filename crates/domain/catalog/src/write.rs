@@ -22,7 +22,7 @@ use crate::model::{
     FieldError, Product, ProductFields, Revision, Status, Variant, VariantFields, arrange_options,
     currency, normalize_sku, reject,
 };
-use crate::{Catalog, CatalogError, Precondition};
+use crate::{Catalog, CatalogError, Market, Markets, Precondition};
 
 /// A product as it should be.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -149,6 +149,21 @@ impl VariantWrite {
         self.fields.track_stock && before.is_some_and(|before| !before.track_stock)
     }
 
+    /// Whether its regular price is too large to be converted for a market, although it was not before.
+    fn starts_to_overflow(&self, market: &Market, shop_currency: &str) -> bool {
+        let overflows = |fields: &VariantFields| {
+            let own = fields.markets.get(&market.key).copied().unwrap_or_default();
+            let is_converted =
+                market.fields.rate.is_some() && own.enabled && own.regular_price.is_none();
+            is_converted
+                && market
+                    .fields
+                    .convert_regular_price(fields.regular_price, shop_currency)
+                    .is_none()
+        };
+        overflows(&self.fields) && !self.before.as_ref().is_some_and(overflows)
+    }
+
     /// Whether it gets other components than it had.
     pub fn changes_components(&self) -> bool {
         let before = self.before.as_ref();
@@ -180,6 +195,26 @@ impl Write {
         let is_bundle = |variant: &Variant| !variant.fields.components.is_empty();
         let changes = |new: &VariantWrite| new.former_sku().is_some() || new.changes_components();
         self.removed.iter().any(is_bundle) || self.variants.iter().any(changes)
+    }
+
+    /// Checks that the new prices can be converted. A variant would otherwise leave a market without notice.
+    ///
+    /// # Errors
+    /// [`CatalogError::Invalid`] with each regular price that would exceed 10^15 in a market.
+    pub fn check_conversions(
+        &self,
+        markets: &Markets,
+        shop_currency: &str,
+    ) -> Result<(), CatalogError> {
+        let errors = self.variants.iter().filter_map(|variant| {
+            let market = markets.iter().find(|market| variant.starts_to_overflow(market, shop_currency))?;
+            let message = format!(
+                "must not exceed 10^15 when converted for the market `{}`: lower it, or set an own price there",
+                market.key
+            );
+            Some(FieldError::new("/regular_price", message).within(&variant.pointer))
+        });
+        FieldError::none_in(errors.take(MAX_ERRORS).collect())
     }
 
     /// Returns the product as the database has it after this write. `current` is the product that the write was prepared for.

@@ -1,12 +1,14 @@
 //! The export as NDJSON.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use futures_util::stream::try_unfold;
 use futures_util::{Stream, TryStreamExt as _};
 use serde::Serialize;
 use stanchion_catalog::{
-    Audience, Catalog, CatalogError, MarketEntries, Origin, Private, Product, ProductFields,
-    ProductView, Status, VariantFields,
+    Audience, Catalog, CatalogError, MarketEntries, MarketEntryView, Markets, Origin, Private,
+    Product, ProductFields, ProductView, ShownVariant, Status, VariantFields,
 };
 use stanchion_kernel::Uuid;
 
@@ -28,37 +30,49 @@ struct WritableProduct {
     #[serde(flatten)]
     fields: ProductFields,
     currency: String,
-    variants: Vec<VariantFields>,
+    variants: Vec<WritableVariant>,
+}
+
+#[derive(Serialize)]
+struct WritableVariant {
+    #[serde(flatten)]
+    fields: VariantFields,
+    /// Stands in for the entries of `fields`, which have no currency.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    markets: BTreeMap<String, MarketEntryView>,
 }
 
 impl WritableProduct {
     /// Starts from the views, which decide what an audience may see.
     ///
     /// It names every field, so that the compiler asks for a new one. An import with `--replace` would clear a field that the export lacks.
-    fn new(product: &Product, audience: Audience<'static>) -> Self {
+    fn new(view: ProductView, currency: &str) -> Self {
         let ProductView {
             details, variants, ..
-        } = product.shown_to(audience).view();
+        } = view;
         let summary = details.summary;
-        let variants = variants.into_iter().map(|view| VariantFields {
-            sku: view.sku,
-            options: view.options,
-            position: Some(view.position),
-            enabled: view.enabled,
-            description: view.description.unwrap_or_default(),
-            regular_price: view.regular_price,
-            sale: view.sale,
-            markets: MarketEntries::new(),
-            cost: Private(view.cost),
-            barcode: view.barcode,
-            weight_grams: view.weight_grams,
-            track_stock: view.track_stock,
-            components: view.components.unwrap_or_default(),
-            // The export has no images.
-            image_ids: Vec::new(),
-            attributes: view.attributes,
-            private_attributes: Private(view.private_attributes.unwrap_or_default()),
-            origin: Origin::new(),
+        let variants = variants.into_iter().map(|view| WritableVariant {
+            markets: view.markets,
+            fields: VariantFields {
+                sku: view.sku,
+                options: view.options,
+                position: Some(view.position),
+                enabled: view.enabled,
+                description: view.description.unwrap_or_default(),
+                regular_price: view.regular_price,
+                sale: view.sale,
+                markets: MarketEntries::new(),
+                cost: Private(view.cost),
+                barcode: view.barcode,
+                weight_grams: view.weight_grams,
+                track_stock: view.track_stock,
+                components: view.components.unwrap_or_default(),
+                // The export has no images.
+                image_ids: Vec::new(),
+                attributes: view.attributes,
+                private_attributes: Private(view.private_attributes.unwrap_or_default()),
+                origin: Origin::new(),
+            },
         });
         Self {
             fields: ProductFields {
@@ -75,7 +89,7 @@ impl WritableProduct {
                 private_attributes: Private(summary.private_attributes.unwrap_or_default()),
                 origin: Origin::new(),
             },
-            currency: product.currency().to_owned(),
+            currency: currency.to_owned(),
             variants: variants.collect(),
         }
     }
@@ -89,18 +103,61 @@ pub fn export(
     catalog: &Catalog,
     ExportOptions { complete, audience }: ExportOptions,
 ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + use<> {
-    export_pages(catalog, audience, &[]).map_ok(move |products| {
-        let mut lines = Vec::new();
-        for product in &products {
-            let _memory_takes_everything = if complete {
-                serde_json::to_writer(&mut lines, &product.shown_to(audience).view())
+    let catalog = catalog.clone();
+    export_pages(&catalog, audience, &[]).and_then(move |products| {
+        let catalog = catalog.clone();
+        async move {
+            // Read after each page, so that a market that is newer than the export is known too.
+            let markets = if products.iter().any(has_market_entries) {
+                catalog.markets().await?
             } else {
-                serde_json::to_writer(&mut lines, &WritableProduct::new(product, audience))
+                Markets::default()
             };
-            lines.push(b'\n');
+            let mut lines = Vec::new();
+            for product in &products {
+                let view = exported_view(product, audience, &markets);
+                let _memory_takes_everything = if complete {
+                    serde_json::to_writer(&mut lines, &view)
+                } else {
+                    serde_json::to_writer(
+                        &mut lines,
+                        &WritableProduct::new(view, product.currency()),
+                    )
+                };
+                lines.push(b'\n');
+            }
+            Ok(Bytes::from(lines))
         }
-        Bytes::from(lines)
     })
+}
+
+fn has_market_entries(product: &Product) -> bool {
+    product
+        .variants
+        .iter()
+        .any(|variant| !variant.fields.markets.is_empty())
+}
+
+/// Returns a view whose entries state their currencies, so that another shop cannot take dollars for francs.
+fn exported_view(product: &Product, audience: Audience<'_>, markets: &Markets) -> ProductView {
+    let shown = product.shown_to(audience);
+    let mut view = shown.view();
+    if has_market_entries(product) {
+        view.variants = shown
+            .variants()
+            .map(ShownVariant::view_with_markets)
+            .collect();
+    }
+    for (key, entry) in view
+        .variants
+        .iter_mut()
+        .flat_map(|variant| &mut variant.markets)
+    {
+        entry.currency = markets
+            .get(key)
+            .map(|market| market.fields.currency.clone());
+    }
+    view
 }
 
 /// Reads the products that an audience may export, in pages of bounded size. There is at least one page, and any can be empty.

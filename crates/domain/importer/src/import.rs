@@ -24,7 +24,7 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, OnceLock};
 
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{Catalog, CatalogError, ImportedImages, currency};
+use stanchion_catalog::{Catalog, CatalogError, ImportedImages, Markets, currency};
 use stanchion_kernel::Ids;
 use stanchion_store::Store;
 use tokio::io::AsyncRead;
@@ -219,6 +219,8 @@ struct Run {
     /// That of the shop, or else that of the options, or else the first that a new product states. The database also rejects another
     /// currency, but not in a dry run, and only by failing a whole batch.
     currency: OnceLock<String>,
+    /// The shop's markets at the start of the import.
+    markets: Markets,
     /// The SKUs of the file, unless duplicates are allowed.
     seen: Option<SeenSkus>,
     /// What the file has, if it is complete.
@@ -335,8 +337,12 @@ impl Importer {
         options: ImportOptions,
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
-        let currency = async { options.currency_for(self.catalog.currency().await?) };
-        let currency = currency.await.map_err(|cause| ImportError {
+        let read_shop = async {
+            let currency = options.currency_for(self.catalog.currency().await?)?;
+            let markets = self.catalog.markets().await.map_err(CatalogError::from)?;
+            Ok::<_, ImportFailure>((currency, markets))
+        };
+        let (currency, markets) = read_shop.await.map_err(|cause| ImportError {
             committed: ImportSummary::default(),
             cause,
         })?;
@@ -346,6 +352,7 @@ impl Importer {
             importer: self.clone(),
             target,
             currency: currency.map_or_else(OnceLock::new, OnceLock::from),
+            markets,
             seen: (!options.allow_duplicates).then(seen),
             listed: options.complete.then(|| Listed::new(self.ids.next())),
             options,

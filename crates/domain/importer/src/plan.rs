@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use stanchion_catalog::{Product, ProductInput};
+use stanchion_catalog::{Markets, Product, ProductInput};
 use stanchion_kernel::{Timestamp, Uuid};
 
 use crate::{BadLine, ImportTarget, StatedStock};
@@ -41,6 +41,7 @@ pub(crate) struct Keys {
 pub(crate) struct Context {
     /// The currency of the shop, or else that of the import's options.
     pub currency: Option<String>,
+    pub markets: Markets,
     pub now: Timestamp,
     pub target: Arc<dyn ImportTarget>,
 }

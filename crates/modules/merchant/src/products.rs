@@ -13,8 +13,8 @@ use std::sync::Arc;
 use serde::Deserialize;
 use stanchion_catalog::history::{Action, ActionKind};
 use stanchion_catalog::{
-    CatalogError, MarketEdit, Precondition, Product, ProductEdit, ProductInput, ProductKey,
-    SavedMarket, Variant, Write,
+    CatalogError, MarketEdit, Markets, Precondition, Product, ProductEdit, ProductInput,
+    ProductKey, SavedMarket, Variant, Write,
 };
 use stanchion_images::ImageLists;
 use stanchion_importer::Importer;
@@ -22,7 +22,7 @@ use stanchion_kernel::{Author, Uuid};
 use stanchion_shop::{ATTEMPTS, Shop, ShopError};
 use stanchion_store::Tx;
 use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
-use stanchion_storefront::{CatalogCache, Written};
+use stanchion_storefront::{CatalogCache, Freshness, Written};
 use stanchion_web::idempotency::{KeyedResponse, run_once};
 use tokio::sync::Notify;
 
@@ -112,7 +112,7 @@ impl Products {
     /// # Errors
     /// Those of [`ProductEdit::apply`] and [`Products::create`].
     pub async fn create_from(&self, edit: &ProductEdit) -> Result<Product, ShopError> {
-        let (write, counts) = self.plan_new(edit)?;
+        let (write, counts) = self.plan_new(edit).await?;
         self.create_prepared(write, counts).await
     }
 
@@ -131,7 +131,7 @@ impl Products {
             id: Uuid,
             slug: Option<String>,
         }
-        let (write, counts) = self.plan_new(edit)?;
+        let (write, counts) = self.plan_new(edit).await?;
         let respond: Respond = Arc::new(respond);
         let create = async {
             if counts.is_empty() && !write.reaches_stock() {
@@ -165,10 +165,32 @@ impl Products {
         self.cache().write(create, written).await
     }
 
-    fn plan_new(&self, edit: &ProductEdit) -> Result<(Write, Counts), CatalogError> {
-        let input = edit.apply(None, &Precondition::Any, self.shop.host().clock.now())?;
+    /// Returns the markets against which an edit is checked. The cache's copy saves a round trip, but may lack a market that the edit names.
+    async fn markets_for(&self, edit: &ProductEdit) -> Result<Markets, CatalogError> {
+        if !edit.names_markets()
+            && let Some(cached) = self.cache().try_markets(Freshness::Known)
+        {
+            return Ok(cached.value);
+        }
+        Ok(self.shop.catalog().markets().await?)
+    }
+
+    async fn plan_new(&self, edit: &ProductEdit) -> Result<(Write, Counts), CatalogError> {
+        let markets = self.markets_for(edit).await?;
+        let input = edit.apply_in(
+            &markets,
+            None,
+            &Precondition::Any,
+            self.shop.host().clock.now(),
+        )?;
         let counts = Counts::of(edit, &input)?;
-        Ok((self.prepare_new(input)?, counts))
+        let write = self.prepare_new(input)?;
+        if !markets.is_empty()
+            && let Some(currency) = self.shop.catalog().currency().await?
+        {
+            write.check_conversions(&markets, &currency)?;
+        }
+        Ok((write, counts))
     }
 
     fn prepare_new(&self, input: ProductInput) -> Result<Write, CatalogError> {

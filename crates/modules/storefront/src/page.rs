@@ -20,6 +20,8 @@ pub(crate) enum Reader {
     Shopper,
     /// Also gets private fields and disabled variants.
     Editor,
+    /// Also gets the variants' `markets`.
+    Details,
     /// Also gets the units at each location.
     EditorWithStock,
 }
@@ -30,14 +32,14 @@ impl Reader {
         if editor.scopes.allows(Scope::StockRead) {
             Self::EditorWithStock
         } else {
-            Self::Editor
+            Self::Details
         }
     }
 
     fn audience(self) -> Audience<'static> {
         match self {
             Self::Shopper => Audience::Public(ViewContext::default()),
-            Self::Editor | Self::EditorWithStock => Audience::Editor,
+            Self::Editor | Self::Details | Self::EditorWithStock => Audience::Editor,
         }
     }
 }
@@ -113,7 +115,12 @@ impl PageVariant {
         reader: Reader,
     ) -> Vec<Self> {
         let show = |shown: &ShownVariant<'_>| {
-            let variant = shown.view().with_prior_price(prior);
+            let view = if matches!(reader, Reader::Details | Reader::EditorWithStock) {
+                shown.view_with_markets()
+            } else {
+                shown.view()
+            };
+            let variant = view.with_prior_price(prior);
             let sku = &variant.sku;
             Self {
                 availability: supply.announced(sku, variant.track_stock),

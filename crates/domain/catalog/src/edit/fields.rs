@@ -8,7 +8,7 @@ use stanchion_kernel::json::{self, JsonError};
 use super::{EditKind, Object};
 use crate::model::check::{MAX_ERRORS, TOO_MANY_ATTRIBUTES};
 use crate::model::limits::MAX_ATTRIBUTES;
-use crate::model::{FieldError, ProductFields, VariantFields, reject};
+use crate::model::{FieldError, MarketEntry, ProductFields, VariantFields, reject};
 
 const AMOUNTS: [&str; 3] = ["/regular_price", "/sale/price", "/cost"];
 pub(super) const MINOR_UNITS: &str =
@@ -47,13 +47,23 @@ pub(super) fn of_variant(
     kind: EditKind,
     errors: &mut Vec<FieldError>,
 ) -> VariantFields {
-    let document = merged(stored, sent, kind, &["position", "image_ids"]);
+    let document = merged(stored, sent, kind, &["position", "image_ids", "markets"]);
     let placeholders = json!({"sku": "-", "regular_price": 0, "sale": {"price": 0}});
     let fields = read(document, &placeholders, errors);
     VariantFields {
         origin: stored.map(|old| old.origin.clone()).unwrap_or_default(),
         ..fields.unwrap_or_else(|| VariantFields::new("-", 0))
     }
+}
+
+pub(super) fn of_market_entry(
+    stored: Option<&MarketEntry>,
+    sent: &Object,
+    kind: EditKind,
+    errors: &mut Vec<FieldError>,
+) -> MarketEntry {
+    let placeholders = json!({"sale": {"price": 0}});
+    read(merged(stored, sent, kind, &[]), &placeholders, errors).unwrap_or_default()
 }
 
 /// Combines the stored fields with those that were sent. A complete line keeps only the stored fields in `lasting`.
@@ -70,11 +80,10 @@ fn merged(
     if kind == EditKind::CompleteLine {
         fields.retain(|name, _| lasting.contains(&name.as_str()));
     }
-    let merges = matches!(kind, EditKind::Patch | EditKind::Line);
     for (name, value) in sent {
         if value.is_null() {
             fields.remove(name);
-        } else if merges {
+        } else if kind.merges() {
             json_patch::merge(fields.entry(name).or_insert(Value::Null), value);
         } else {
             fields.insert(name.clone(), value.clone());

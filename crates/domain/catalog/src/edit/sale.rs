@@ -7,11 +7,10 @@ use serde_json::Value;
 use stanchion_kernel::{Timestamp, json};
 
 use super::Object;
-use crate::model::Variant;
+use crate::model::Sale;
 
 /// Sets the dates that a document omits to `null`, if it gives an ended sale a different price.
-pub(super) fn clear_ended_dates(document: &mut Object, stored: Option<&Variant>, now: Timestamp) {
-    let stored = stored.and_then(|variant| variant.fields.sale);
+pub(super) fn clear_ended_dates(document: &mut Object, stored: Option<Sale>, now: Timestamp) {
     let Some(ended) = stored.filter(|sale| sale.has_ended(now)) else {
         return;
     };

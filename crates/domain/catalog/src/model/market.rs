@@ -16,7 +16,7 @@ use utoipa::ToSchema;
 
 pub(crate) use self::rate::always_converts;
 pub use self::rate::{Rate, Rounding};
-use super::{Sale, currency};
+use super::{FieldError, Sale, currency};
 
 /// A stored market.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,12 +93,11 @@ pub enum MarketStatus {
 pub type MarketEntries = BTreeMap<String, MarketEntry>;
 
 /// What a variant has of its own in one market. Amounts are in minor units of that market's currency.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct MarketEntry {
     /// Price without a sale, 0 to 10^15. Without it, the shop's price is converted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 3500)]
     pub regular_price: Option<i64>,
     /// A reduced price. While it is in effect, it replaces the shop's sale.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -125,6 +124,17 @@ impl MarketEntry {
             sale: self.sale.filter(|sale| sale.is_within_dates(now)),
             ..self
         }
+    }
+
+    pub(crate) fn invalid_fields(&self) -> Vec<FieldError> {
+        let mut errors = Vec::new();
+        if let Some(price) = self.regular_price {
+            super::price::check_amount(&mut errors, "/regular_price", price);
+        }
+        if let Some(sale) = &self.sale {
+            sale.check(&mut errors);
+        }
+        errors
     }
 }
 

@@ -65,7 +65,7 @@ pub struct VariantFields {
     /// Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
     /// removes an entry.
     #[serde(default, skip_serializing_if = "MarketEntries::is_empty")]
-    #[schema(value_type = std::collections::BTreeMap<String, MarketEntry>)]
+    #[schema(value_type = std::collections::BTreeMap<String, crate::MarketEntryView>)]
     pub markets: MarketEntries,
     /// The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
     #[serde(default, skip_serializing_if = "Private::is_default")]
@@ -295,15 +295,9 @@ impl VariantFields {
         self.markets
             .retain(|_, entry| *entry != MarketEntry::default());
         for (key, entry) in &self.markets {
-            let mut found = Vec::new();
-            if let Some(price) = entry.regular_price {
-                check_amount(&mut found, "/regular_price", price);
-            }
-            if let Some(sale) = &entry.sale {
-                sale.check(&mut found);
-            }
             errors.extend(
-                found
+                entry
+                    .invalid_fields()
                     .into_iter()
                     .map(|error| error.within(&pointer_to("/markets", key))),
             );

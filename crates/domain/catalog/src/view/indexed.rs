@@ -220,6 +220,7 @@ impl VariantRecord<'_> {
             sale,
             price,
             lowest_prior_price,
+            markets: _,
             cost: _,
             barcode,
             weight_grams,

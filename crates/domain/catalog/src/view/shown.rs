@@ -3,11 +3,13 @@
 //! A page, a list and a cart must agree on what is for sale and at which price. So every view starts from [`Product::shown_to`], which
 //! asks [`Audience::offer`] about each variant. Carts and searches do not load whole products, so they ask it about a single variant.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use stanchion_kernel::Uuid;
 
-use super::{ProductDetails, ProductItem, ProductSummary, ProductView, VariantView};
+use super::{
+    MarketEntryView, ProductDetails, ProductItem, ProductSummary, ProductView, VariantView,
+};
 use crate::model::{
     FoundVariant, Image, ImageState, Market, MarketEntry, Price, PriceRange, Product, ProductLink,
     Sale, ShopPrice, Variant, arrange_options,
@@ -344,6 +346,7 @@ impl<'a> ShownVariant<'a> {
             sale: offer.sale,
             price: offer.price(),
             lowest_prior_price: None,
+            markets: BTreeMap::new(),
             cost: audience.private(&*fields.cost).flatten(),
             barcode: fields.barcode.clone(),
             weight_grams: fields.weight_grams,
@@ -354,6 +357,23 @@ impl<'a> ShownVariant<'a> {
             private_attributes: audience.private(&*fields.private_attributes),
             version: variant.edited.version,
         }
+    }
+
+    /// Like [`ShownVariant::view`], but an editor also gets `markets`. Clients must ask for them, because release 0.2 rejects a response
+    /// that is sent back with them.
+    pub fn view_with_markets(&self) -> VariantView {
+        let mut view = self.view();
+        let entries = self.audience.private(&self.variant.fields.markets);
+        for (key, entry) in entries.unwrap_or_default() {
+            let shown = MarketEntryView {
+                regular_price: entry.regular_price,
+                sale: entry.sale,
+                enabled: entry.enabled,
+                currency: None,
+            };
+            view.markets.insert(key, shown);
+        }
+        view
     }
 
     /// Picks an item's images from the product's ready ones, starting with those that show this variant.

@@ -238,6 +238,7 @@ impl Job<'_> {
         Context {
             target: Arc::clone(&self.run.target),
             currency: self.run.currency.get().cloned(),
+            markets: self.run.markets.clone(),
             now: self.run.importer.store.clock().now(),
         }
     }
@@ -309,6 +310,9 @@ impl Job<'_> {
             let code = known.get_or_init(|| write.currency.clone().unwrap_or_default());
             write.currency = Some(code.clone());
             write.id = self.items[at].id;
+        }
+        if let Some(currency) = self.run.currency.get() {
+            write.check_conversions(&self.run.markets, currency)?;
         }
         Ok(Some(write))
     }

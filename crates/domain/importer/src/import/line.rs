@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use stanchion_catalog::limits::MAX_PRODUCT_BYTES;
 use stanchion_catalog::{
-    CatalogError, EditKind, FieldError, Precondition, Product, ProductEdit, ProductInput,
+    CatalogError, EditKind, FieldError, Markets, Precondition, Product, ProductEdit, ProductInput,
     check_sku, is_slug, normalize_sku,
 };
 use stanchion_kernel::json::{self, REQUIRED};
@@ -184,6 +184,8 @@ impl ProductLine {
         {
             // It is unknown whether the line must be complete.
             errors.retain(|error| error.pointer.ends_with("/sku") || error.message != REQUIRED);
+            // The shop's markets are not known here either.
+            errors.retain(|error| !error.pointer.contains("/markets/"));
             let names = ["/sku", "/slug", "/variants"];
             let is_name = |pointer: &str| names.iter().any(|name| pointer.ends_with(name));
             if errors.iter().any(|error| is_name(&error.pointer)) {
@@ -195,7 +197,12 @@ impl ProductLine {
 
     fn new_product(&self) -> Result<ProductInput, CatalogError> {
         // Without a stored sale, the time has no effect.
-        let mut input = self.apply(self.document()?, None, Timestamp::default())?;
+        let mut input = self.apply(
+            self.document()?,
+            None,
+            &Markets::default(),
+            Timestamp::default(),
+        )?;
         FieldError::none_in(input.check(None))?;
         Ok(input)
     }
@@ -209,6 +216,7 @@ impl ProductLine {
         &self,
         document: Value,
         current: Option<&Product>,
+        markets: &Markets,
         now: Timestamp,
     ) -> Result<ProductInput, CatalogError> {
         let edit = ProductEdit::parse(document, self.kind)?;
@@ -216,7 +224,7 @@ impl ProductLine {
             let message = "cannot be imported from NDJSON: import CSV, or send stock counts";
             return Err(FieldError::new("/stock", message).within(variant).into());
         }
-        edit.apply(current, &Precondition::Any, now)
+        edit.apply_in(markets, current, &Precondition::Any, now)
     }
 
     /// Finds the one product that the line names.
@@ -246,7 +254,7 @@ impl ProductLine {
         let current = self.find(stored)?;
         let mut document = self.document()?;
         let ignored = context.target.remove_unknown_fields(&mut document)?;
-        let mut applied = self.apply(document, current, context.now);
+        let mut applied = self.apply(document, current, &context.markets, context.now);
         if let (None, Err(CatalogError::Invalid(errors))) = (current, &mut applied)
             && !self.keys.skus.is_empty()
         {

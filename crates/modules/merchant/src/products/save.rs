@@ -55,10 +55,19 @@ impl Products {
         write_off: WriteOff,
     ) -> Result<(Product, Written), ShopError> {
         let catalog = self.shop.catalog();
+        let markets = self.markets_for(edit).await?;
         let plan = |current: &Product| {
-            let input = edit.apply(Some(current), precondition, self.shop.host().clock.now())?;
+            let input = edit.apply_in(
+                &markets,
+                Some(current),
+                precondition,
+                self.shop.host().clock.now(),
+            )?;
             let counts = Counts::of(edit, &input)?;
             let write = catalog.prepare(Some(current), input)?;
+            if let Some(write) = &write {
+                write.check_conversions(&markets, current.currency())?;
+            }
             let write = write.map(|write| Arc::from([write]));
             Ok::<_, CatalogError>(Plan { write, counts })
         };

@@ -25,8 +25,8 @@ const MAX_IDS: usize = 200;
 ///
 /// The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields. If the
 /// database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-/// export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`, `cost` and sales that are
-/// not in effect.
+/// export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`, `cost`, `markets` and sales
+/// that are not in effect.
 ///
 /// With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its columns.
 /// Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.

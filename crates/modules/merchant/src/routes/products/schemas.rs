@@ -1,7 +1,7 @@
 //! Schemas of the documents that a [`ProductEdit`](stanchion_catalog::ProductEdit) reads. They are put together from [`ProductFields`] and
 //! [`VariantFields`], so that they get each new field.
 
-use stanchion_catalog::{FLAT_FIELDS, ProductFields, Sale, VariantFields};
+use stanchion_catalog::{FLAT_FIELDS, MarketEntryView, ProductFields, Sale, VariantFields};
 use stanchion_kernel::Uuid;
 use utoipa::openapi::schema::{Object, ObjectBuilder, OneOfBuilder, SchemaType, Type};
 use utoipa::openapi::{Ref, RefOr, Schema};
@@ -69,14 +69,15 @@ impl PartialSchema for VariantInput {
 impl PartialSchema for VariantPatch {
     fn schema() -> RefOr<Schema> {
         let mut variant = with_stock(patch_of::<VariantFields>());
-        let nullable = |schema: RefOr<Schema>| {
-            let choice = OneOfBuilder::new().item(Object::with_type(Type::Null));
-            RefOr::T(Schema::OneOf(choice.item(schema).build()))
-        };
-        let sale = nullable(Ref::from_schema_name("SalePatch").into());
+        let markets = ObjectBuilder::new()
+            .description(Some("Entries to change, by the key of their market; `null` removes one. The others stay, even in a `PUT`."))
+            .additional_properties(Some(nullable("MarketEntryPatch")));
         let options = map("Option values to set; `null` removes one.");
         let properties = &mut variant.properties;
-        properties.extend([("sale".to_owned(), sale), ("options".to_owned(), options)]);
+        properties.extend([
+            ("markets".to_owned(), markets.into()),
+            ("options".to_owned(), options),
+        ]);
         properties.extend(object::<Identity>().properties);
         variant.into()
     }
@@ -110,6 +111,10 @@ impl ToSchema for VariantPatch {
     fn schemas(schemas: &mut Schemas) {
         VariantInput::schemas(schemas);
         schemas.push(("SalePatch".to_owned(), patch_of::<Sale>().into()));
+        schemas.push((
+            "MarketEntryPatch".to_owned(),
+            patch_of::<MarketEntryView>().into(),
+        ));
     }
 }
 
@@ -143,9 +148,19 @@ fn patch_of<T: PartialSchema>() -> Object {
     for (name, schema) in &mut object.properties {
         if name.ends_with("attributes") {
             *schema = map("Attributes to set; `null` removes one.");
+        } else if name == "sale" {
+            *schema = nullable("SalePatch");
         }
     }
     with_nullable_lists(object)
+}
+
+/// Refers to a named schema, and also allows `null`.
+fn nullable(name: &str) -> RefOr<Schema> {
+    let choice = OneOfBuilder::new()
+        .item(Object::with_type(Type::Null))
+        .item(Ref::from_schema_name(name));
+    RefOr::T(Schema::OneOf(choice.build()))
 }
 
 /// Allows `null` for each list. Otherwise a generated Java client sends the lists that its caller has not set as empty ones.

@@ -3,6 +3,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse as _, Response};
+use serde::Deserialize;
 use serde_json::Value;
 use stanchion_catalog::{
     Audience, CatalogError, EditKind, Product, ProductEdit, ProductKey, VariantView,
@@ -11,13 +12,24 @@ use stanchion_kernel::Uuid;
 use stanchion_storefront::etag::precondition;
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IfMatch;
-use stanchion_web::extract::{Id, MergePatch, Strict};
+use stanchion_web::extract::{Id, MergePatch, Query, QueryParameters, Strict};
 use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::IntoParams;
 
 use crate::problems::{ChangeProblems, DeleteVariantProblems};
 use crate::routes::products::representation::{permitted, written};
 use crate::routes::products::schemas::VariantPatch;
 use crate::{Merchant, WriteOff};
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct WriteQuery {
+    /// Whether the response includes the variant's `markets`
+    #[serde(default)]
+    details: bool,
+}
+
+impl QueryParameters for WriteQuery {}
 
 /// Update a variant
 ///
@@ -27,7 +39,7 @@ use crate::{Merchant, WriteOff};
 #[utoipa::path(patch, path = "/v1/variants/{id}", tag = "catalog",
     request_body(content((VariantPatch = "application/merge-patch+json"), (VariantPatch = "application/json")),
         description = "Fields to change"),
-    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"), IfMatch),
+    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"), WriteQuery, IfMatch),
     responses(
         (status = 200, description = "Updated variant", body = VariantView,
             headers(("ETag" = String, description = "New version of the variant"))),
@@ -38,6 +50,7 @@ pub(crate) async fn update_variant(
     Id(id): Id,
     caller: Caller,
     headers: HeaderMap,
+    Query(WriteQuery { details }): Query<WriteQuery>,
     MergePatch(patch): MergePatch,
 ) -> Result<Response, Problem> {
     let edit = ProductEdit::of_variant(id, patch, EditKind::Patch);
@@ -45,6 +58,7 @@ pub(crate) async fn update_variant(
         &merchant,
         &save(&merchant, id, &caller, &headers, edit).await?,
         id,
+        details,
     )
 }
 
@@ -53,7 +67,7 @@ pub(crate) async fn update_variant(
 /// Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you have not
 /// changed. Each field that the body has is replaced as a whole, and the others stay as they are.
 #[utoipa::path(put, path = "/v1/variants/{id}", tag = "catalog", request_body = VariantPatch,
-    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"), IfMatch),
+    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"), WriteQuery, IfMatch),
     responses(
         (status = 200, description = "Updated variant", body = VariantView,
             headers(("ETag" = String, description = "New version of the variant"))),
@@ -64,6 +78,7 @@ pub(crate) async fn put_variant(
     Id(id): Id,
     caller: Caller,
     headers: HeaderMap,
+    Query(WriteQuery { details }): Query<WriteQuery>,
     Strict { value, .. }: Strict<Value>,
 ) -> Result<Response, Problem> {
     let edit = ProductEdit::of_variant(id, value, EditKind::Put);
@@ -71,6 +86,7 @@ pub(crate) async fn put_variant(
         &merchant,
         &save(&merchant, id, &caller, &headers, edit).await?,
         id,
+        details,
     )
 }
 
@@ -118,8 +134,18 @@ async fn save(
     Ok(updated.await?)
 }
 
-fn respond(merchant: &Merchant, product: &Product, id: Uuid) -> Result<Response, Problem> {
+fn respond(
+    merchant: &Merchant,
+    product: &Product,
+    id: Uuid,
+    details: bool,
+) -> Result<Response, Problem> {
     let variant = product.variant(id).ok_or(ProblemKind::NOT_FOUND)?;
-    let view = variant.shown_to(Audience::Editor).view();
+    let shown = variant.shown_to(Audience::Editor);
+    let view = if details {
+        shown.view_with_markets()
+    } else {
+        shown.view()
+    };
     Ok(written(&merchant.shop, &view, Some(id), variant.edited)?.into_response())
 }

@@ -88,8 +88,8 @@ pub(crate) struct ProductsQuery {
     #[serde(default)]
     #[param(inline)]
     sort: ProductOrder,
-    /// Whether to add each product's `private_attributes` and all its `variants`, with their availability and, with `stock:read`, their
-    /// `locations`. Requires `catalog:write`, and bypasses all caches
+    /// Whether to add each product's `private_attributes` and all its `variants`, with their `markets`, their availability and, with
+    /// `stock:read`, their `locations`. Requires `catalog:write`, and bypasses all caches
     #[serde(default)]
     details: bool,
 }

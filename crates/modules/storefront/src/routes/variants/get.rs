@@ -2,15 +2,15 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::response::Response;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_catalog::{Audience, FoundVariant, Image, ProductLink, VariantView, ViewContext};
 use stanchion_shop::access::{can_read, can_read_inactive};
 use stanchion_shop::problems::to_problem;
-use stanchion_web::auth::Caller;
+use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::conditional::body_hash;
-use stanchion_web::extract::Id;
+use stanchion_web::extract::{Id, Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::etag::etag_of;
 use crate::problems::VariantProblems;
@@ -30,7 +30,7 @@ pub struct VariantItem {
 }
 
 impl VariantItem {
-    pub(super) fn new(found: &FoundVariant, caller: &Caller) -> Self {
+    pub(super) fn new(found: &FoundVariant, caller: &Caller, details: bool) -> Self {
         let audience = if can_read_inactive(caller) {
             Audience::Editor
         } else {
@@ -38,12 +38,26 @@ impl VariantItem {
         };
         let shown = found.shown_to(audience);
         Self {
-            variant: shown.variant.view(),
+            variant: if details {
+                shown.variant.view_with_markets()
+            } else {
+                shown.variant.view()
+            },
             product: shown.product,
             image: shown.image,
         }
     }
 }
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct VariantQuery {
+    /// Whether to add the variant's `markets`. Requires `catalog:write`
+    #[serde(default)]
+    details: bool,
+}
+
+impl QueryParameters for VariantQuery {}
 
 /// Get a variant
 ///
@@ -52,6 +66,7 @@ impl VariantItem {
 #[utoipa::path(get, path = "/v1/variants/{id}", tag = "catalog",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"),
+        VariantQuery,
         ("If-None-Match" = Option<String>, Header, description = "Entity tags of cached versions",
             pattern = r#"^(\*|(W/)?"[!#-~]*")$"#),
     ),
@@ -68,7 +83,11 @@ pub(crate) async fn get_variant(
     Id(id): Id,
     caller: Caller,
     request: CacheHeaders,
+    Query(VariantQuery { details }): Query<VariantQuery>,
 ) -> Result<Response, Problem> {
+    if details && !can_read_inactive(&caller) {
+        return Err(forbidden(Scope::CatalogWrite));
+    }
     let catalog = storefront.shop.catalog();
     let found = catalog.variant(id).await.map_err(to_problem)?;
     let found = found.filter(|found| can_read(&caller, found.status()));
@@ -79,7 +98,7 @@ pub(crate) async fn get_variant(
         product.map_err(to_problem)?;
     }
     let edited = found.variant.edited;
-    let body = json(&VariantItem::new(&found, &caller)).map_err(to_problem)?;
+    let body = json(&VariantItem::new(&found, &caller, details)).map_err(to_problem)?;
     let tag = etag_of(&storefront.shop, Some(id), edited, body_hash(&body));
     Ok(request.respond(&storefront, tag, body))
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_catalog::VariantQuery;
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::problems::{PageProblems, to_problem};
-use stanchion_web::auth::Caller;
+use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::Problem;
 use utoipa::{IntoParams, ToSchema};
@@ -38,6 +38,9 @@ pub(crate) struct VariantsQuery {
     limit: Option<u32>,
     /// `next_cursor` of the previous page
     cursor: Option<String>,
+    /// Whether to add each variant's `markets`. Requires `catalog:write`
+    #[serde(default)]
+    details: bool,
 }
 
 impl QueryParameters for VariantsQuery {}
@@ -61,6 +64,10 @@ pub(crate) async fn list_variants(
     request: CacheHeaders,
     Query(query): Query<VariantsQuery>,
 ) -> Result<Response, Problem> {
+    let details = query.details;
+    if details && !can_read_inactive(&caller) {
+        return Err(forbidden(Scope::CatalogWrite));
+    }
     let query = VariantQuery {
         skus: query.sku,
         barcodes: query.barcode,
@@ -73,7 +80,7 @@ pub(crate) async fn list_variants(
     let items = page.items.into_iter();
     let list = VariantList {
         items: items
-            .map(|found| VariantItem::new(&found, &caller))
+            .map(|found| VariantItem::new(&found, &caller, details))
             .collect(),
         next_cursor: page.next_cursor,
     };
