@@ -30,14 +30,16 @@ pub use ignored::IgnoredFields;
 const VIEW_MARKERS: [&str; 2] = ["market", "locale"];
 const IS_A_VIEW: &str =
     "marks a view for one market or locale, which cannot be saved: read the original instead";
+/// Stands for all keys of a map of objects, such as `markets`.
+const ANY_KEY: &str = "*";
 
 /// The fields that this release knows in a response that clients send back.
 #[derive(Clone, Debug, Default)]
 pub struct ResponseShape {
     /// Fields by which the object is recognized. Without any, it counts as a response if the object around it does.
     markers: &'static [&'static str],
-    /// Fields of the object, or of each object in the list. There are none if the value is passed on as it is: a scalar, a map whose keys
-    /// are data, such as `attributes`, or an object that only requests have, such as `stock`.
+    /// Fields of the object, or of each object in the list. There are none if the value is passed on as it is: a scalar, a map of plain
+    /// values, such as `attributes`, or an object that only requests have, such as `stock`.
     fields: BTreeMap<String, ResponseShape>,
 }
 
@@ -121,6 +123,19 @@ impl ResponseShape {
         is_in_response: bool,
         ignored: &mut IgnoredFields,
     ) -> Result<(), String> {
+        if let Some(entry) = self.fields.get(ANY_KEY) {
+            let path = format!("{path}/*");
+            for (key, value) in object {
+                entry
+                    .visit(value, &path, is_in_response, ignored)
+                    .map_err(|rest| {
+                        let mut pointer = String::new();
+                        push_field(&mut pointer, key);
+                        pointer + &rest
+                    })?;
+            }
+            return Ok(());
+        }
         if let Some(name) = VIEW_MARKERS.iter().find(|name| object.contains_key(**name)) {
             return Err(format!("/{name}"));
         }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
-use super::ResponseShape;
+use super::{ANY_KEY, ResponseShape};
 
 /// The schema of a type with those that it refers to, as JSON.
 pub(super) struct Schemas {
@@ -43,6 +43,13 @@ impl Schemas {
         }
         if let Some(item) = schema.get("items") {
             self.add_fields(item, shape);
+        }
+        if let Some(value) = schema.get("additionalProperties") {
+            let mut entry = ResponseShape::default();
+            self.add_fields(value, &mut entry);
+            if !entry.fields.is_empty() {
+                shape.fields.insert(ANY_KEY.to_owned(), entry);
+            }
         }
         for keyword in ["allOf", "anyOf", "oneOf"] {
             for part in schema[keyword].as_array().into_iter().flatten() {
