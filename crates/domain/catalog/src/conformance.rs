@@ -82,6 +82,7 @@ macro_rules! conformance_cases {
             history::a_deleted_product_keeps_its_images_for_as_long_as_it_can_be_restored,
             prices::the_database_and_the_model_agree_on_the_price,
             prices::a_sale_starts_and_ends_once_and_keeps_preconditions_valid,
+            prices::a_sale_in_a_market_starts_and_ends_once,
             prices::a_sale_of_several_variants_makes_one_revision,
             prices::the_history_has_each_change_once_across_pages,
             prices::the_first_stated_currency_is_that_of_the_shop,

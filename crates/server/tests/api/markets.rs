@@ -1,6 +1,7 @@
 //! Prices for each market.
 
 mod caching;
+mod editing;
 mod pages;
 mod past_prices;
 mod privacy;

@@ -30,13 +30,18 @@ const STRICT: [&str; 7] = [
 
 /// Fields that responses have gained since 0.2.0, which that release accepts or which a client gets only on request, or after
 /// setting them.
-const HARMLESS_TO_0_2: [(&str, &str); 6] = [
+const HARMLESS_TO_0_2: [(&str, &str); 11] = [
     ("/v1/categories/{key}", "/rule"),
     ("/v1/limits/{name}", "/quota"),
     ("/v1/locations/{code}", "/public"),
+    ("/v1/products/{product}", "/market"),
     ("/v1/products/{product}", "/variants/*/lowest_prior_price"),
+    ("/v1/products/{product}", "/variants/*/market"),
+    ("/v1/products/{product}", "/variants/*/markets"),
     ("/v1/stock-settings", "/safety_stock"),
     ("/v1/variants/{id}", "/lowest_prior_price"),
+    ("/v1/variants/{id}", "/market"),
+    ("/v1/variants/{id}", "/markets"),
 ];
 
 fn current_document() -> Value {

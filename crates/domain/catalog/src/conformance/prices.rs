@@ -6,7 +6,7 @@ use stanchion_kernel::Timestamp;
 use stanchion_store::query::Query;
 
 use super::{Subject, product, product_changes, product_in_sizes, product_with};
-use crate::{CatalogError, Precondition, ProductInput, ProductState, Sale};
+use crate::{CatalogError, MarketEntry, Precondition, ProductInput, ProductState, Sale};
 
 /// These move a date of all sales to just after their last write, as if the time had come.
 const START_SALES: &str = "UPDATE stanchion_catalog.variants SET sale_starts_at = updated_at + $1 WHERE sale_price IS NOT NULL";
@@ -122,6 +122,67 @@ pub(super) async fn a_sale_starts_and_ends_once_and_keeps_preconditions_valid(su
     );
     let again = save("Second").await;
     assert!(matches!(again, Err(CatalogError::Changed { version: 4 })));
+}
+
+pub(super) async fn a_sale_in_a_market_starts_and_ends_once(subject: Subject) {
+    const MOVE_DATE: &str = "UPDATE stanchion_catalog.variants SET
+        markets = CAST(CAST($1 AS text) AS json), --? postgres
+        markets = $1, --? !postgres
+        markets_change_at = coalesce(repriced_at, updated_at) + $2";
+    const NEXT_DATE: &str = "SELECT markets_change_at FROM stanchion_catalog.variants";
+    const TICK: Duration = Duration::from_micros(1);
+    let catalog = &subject.catalog;
+    // It is above the shop's price, but a rate can make it a reduction.
+    let mut sale = Sale {
+        price: 400,
+        starts_at: year(2100),
+        ends_at: year(2150),
+    };
+    let mut input = priced("SALE", 100, None);
+    let entry = MarketEntry {
+        sale: Some(sale),
+        ..MarketEntry::default()
+    };
+    input.variants[0]
+        .fields
+        .markets
+        .insert("us".to_owned(), entry);
+    let mut read = subject.create(input).await;
+    let mut tail = subject.tail().await;
+    for is_start in [true, false] {
+        let date = if is_start {
+            &mut sale.starts_at
+        } else {
+            &mut sale.ends_at
+        };
+        let next = Query::new("next_date", NEXT_DATE)
+            .read(&subject.store, |row| row.optional_time("markets_change_at"));
+        assert_eq!(next.await.expect("a date"), [*date]);
+        *date = Some(read.variants[0].priced_at.saturating_add(TICK));
+        let moved = json!({"us": {"sale": sale}}).to_string();
+        let pass = Query::new("pass_time", MOVE_DATE)
+            .bind(moved)
+            .bind_duration(TICK);
+        pass.execute(&subject.store).await.expect("changed");
+
+        let expected = is_start.then_some(sale);
+        let mut late = subject.read(read.id).await.expect("a product").variants;
+        assert_ne!(late[0].market_entry("us").sale, expected);
+        catalog
+            .update_prices(late.iter_mut())
+            .await
+            .expect("a time");
+        assert_eq!(late[0].market_entry("us").sale, expected);
+
+        for count in join_all((0..4).map(|_| catalog.apply_sale_dates())).await {
+            count.expect("a count");
+        }
+        assert_eq!(catalog.apply_sale_dates().await.expect("a count"), 0);
+        assert_eq!(product_changes(&mut tail).await.len(), 1);
+        read = subject.read(read.id).await.expect("a product");
+        assert_eq!(read.variants[0].market_entry("us").sale, expected);
+        assert_eq!(read.variants[0].edited.version, 1);
+    }
 }
 
 pub(super) async fn a_sale_of_several_variants_makes_one_revision(subject: Subject) {

@@ -33,6 +33,8 @@ INSERT INTO stanchion_stock_settings (id, low_stock, safety_stock, version, is_a
 UPDATE stanchion_catalog_variants SET repriced_at_us = updated_at_us + 1, origin = '{"id":"4711"}' WHERE sku = 'TENT';
 UPDATE stanchion_catalog_products SET origin = '{"handle":"zelt-für-zwei"}' WHERE slug = 'moss-tent';
 INSERT INTO stanchion_catalog_markets VALUES ('li', 'CHF', 'private', '0.940000000001', 100, 90, 0, 2, 1700000000000002);
+UPDATE stanchion_catalog_variants SET markets = '{"li":{"sale":{"price":1,"ends_at":"2100-01-01T00:00:00Z"}}}',
+    markets_change_at_us = 4102444800000000 WHERE sku = 'TENT';
 INSERT INTO stanchion_catalog_former_markets VALUES ('li', 'draft', '0.9', 5, 0, 1, 1, 1700000000000001, 1700000000000002);
 INSERT INTO stanchion_catalog_synonyms (id, version, phrases) VALUES (1, 2, '[["Mütze","Haube"]]');
 INSERT INTO stanchion_catalog_search_misses (q, dropped_words, count, last_counted_at_us)
