@@ -14,8 +14,8 @@ use crate::retention::RESTORABLE;
 use crate::row::read_revision;
 use crate::sql::statement;
 use crate::{
-    Catalog, CatalogError, Category, Image, ImageState, Product, ProductFields, ProductInput,
-    Revision, VariantFields, Write, prepare,
+    Catalog, CatalogError, Category, Image, ImageState, Markets, Product, ProductFields,
+    ProductInput, Revision, VariantFields, Write, prepare,
 };
 
 /// Size after which a batch ends, which is about 700 variants. On SQLite, checkout waits while they are written.
@@ -32,6 +32,7 @@ pub struct Batch {
     task: Task,
     operation: Operation,
     now: Timestamp,
+    markets: Markets,
     items: Vec<Item>,
     /// The present owners of the slugs and SKUs that an undo would take back.
     owners: Owners,
@@ -53,6 +54,7 @@ impl Catalog {
     pub async fn load_batch(&self, task: &Task, mut ids: &[Uuid]) -> Result<Batch, CatalogError> {
         let operation = task.operation.parse()?;
         let now = self.database_time().await?;
+        let markets = self.markets().await?;
         let mut recorded = Vec::new();
         if let Operation::Undo(action) = operation {
             let (changes, covered) = self.recorded(action, ids).await?;
@@ -89,6 +91,7 @@ impl Catalog {
             task: task.clone(),
             operation,
             now,
+            markets,
             items,
             owners,
             categories,
@@ -234,14 +237,13 @@ impl Batch {
         planned: &mut Planned,
     ) -> Result<(), CatalogError> {
         product.check_readable()?;
-        let Some(write) = prepare(
-            &self.catalog.ids,
-            Some(&product),
-            edit.apply(&product, self.now),
-        )?
-        else {
+        let market = self.task.operation.find_market(&self.markets)?;
+        let input = edit.apply(&product, market, self.now, planned);
+        self.count_missed(edit, &input, product.currency(), planned);
+        let Some(write) = prepare(&self.catalog.ids, Some(&product), input)? else {
             return Ok(());
         };
+        write.check_conversions(&self.markets, product.currency())?;
         let overwrites_variant = write
             .variants
             .iter()
@@ -253,6 +255,41 @@ impl Batch {
             planned.step = Some(self.step(product, write));
         }
         Ok(())
+    }
+
+    /// Counts the edited variants that a sale's start or end does not reach. A change of the shop concerns all markets.
+    fn count_missed(
+        &self,
+        edit: &Edit,
+        input: &ProductInput,
+        currency: &str,
+        planned: &mut Planned,
+    ) {
+        let Edit::Prices(edit) = edit else {
+            return;
+        };
+        let edited = self.task.operation.market.as_ref();
+        for market in self.markets.iter() {
+            if edited.is_some_and(|key| *key != market.key) {
+                continue;
+            }
+            let missed = input
+                .variants
+                .iter()
+                .filter(|variant| {
+                    edit.misses(
+                        &variant.fields,
+                        currency,
+                        market,
+                        edited.is_some(),
+                        self.now,
+                    )
+                })
+                .count();
+            if missed > 0 {
+                planned.missed_by_market.insert(market.key.clone(), missed);
+            }
+        }
     }
 
     fn plan_undo(

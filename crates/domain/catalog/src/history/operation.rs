@@ -1,14 +1,18 @@
 //! The operations of bulk changes.
 
+mod prices;
+
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
+use self::prices::PriceEdit;
+use super::Planned;
 use crate::limits::MAX_CATEGORY;
 use crate::model::check::check_identifier;
 use crate::model::price::check_amount;
 use crate::model::reject;
-use crate::{CatalogError, FieldError, Product, ProductInput, Sale, Status, VariantFields};
+use crate::{CatalogError, FieldError, Market, Markets, Product, ProductInput, Sale, Status};
 
 /// 100 % in basis points.
 const WHOLE: i64 = 10_000;
@@ -50,6 +54,13 @@ pub struct BulkOperation {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub ends_at: Option<Timestamp>,
+    /// For `set_enabled`: whether the variants are for sale.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub enabled: Option<bool>,
+    /// For the operations on prices and sales, and for `set_enabled`: the key of the market to change instead of the shop. An `amount` is
+    /// then in that market's currency. `add_to_price` and `scale_price` skip converted prices, which would stop following the rate.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub market: Option<String>,
     /// For `set_status`: the new status.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -77,6 +88,8 @@ pub enum OperationType {
     StartSale,
     /// Removes a running or scheduled sale.
     EndSale,
+    /// Enables or disables all variants.
+    SetEnabled,
     /// Sets the status.
     SetStatus,
     /// Adds a category after the others.
@@ -98,19 +111,10 @@ pub(super) enum Operation {
 
 pub(super) enum Edit {
     Prices(PriceEdit),
+    Enabled(bool),
     Status(Status),
     AddCategory(String),
     MainCategory(String),
-}
-
-#[derive(Clone, Copy)]
-pub(super) enum PriceEdit {
-    Set(i64),
-    Add(i64),
-    Scale(i64),
-    /// The discount in basis points, and a sale that has the dates.
-    StartSale(i64, Sale),
-    EndSale,
 }
 
 impl BulkOperation {
@@ -131,6 +135,20 @@ impl BulkOperation {
             }
         }
         FieldError::none_in(errors).map(|()| operation)
+    }
+
+    /// Finds the market that it changes; `None` for the shop itself.
+    pub(super) fn find_market<'a>(
+        &self,
+        markets: &'a Markets,
+    ) -> Result<Option<&'a Market>, FieldError> {
+        let Some(key) = &self.market else {
+            return Ok(None);
+        };
+        let market = markets
+            .get(key)
+            .ok_or_else(|| FieldError::new("/operation/market", "must be the key of a market"))?;
+        Ok(Some(market.as_ref()))
     }
 
     /// Takes out the fields that its type needs.
@@ -160,12 +178,16 @@ impl BulkOperation {
                 Edit::Prices(PriceEdit::StartSale(discount, dates))
             }
             OperationType::EndSale => Edit::Prices(PriceEdit::EndSale),
+            OperationType::SetEnabled => Edit::Enabled(take(&mut self.enabled, "enabled")?),
             OperationType::SetStatus => Edit::Status(take(&mut self.status, "status")?),
             OperationType::AddCategory => Edit::AddCategory(take(&mut self.category, "category")?),
             OperationType::SetMainCategory => {
                 Edit::MainCategory(take(&mut self.category, "category")?)
             }
         };
+        if matches!(edit, Edit::Prices(_) | Edit::Enabled(_)) {
+            self.market.take();
+        }
         Ok(Operation::Edit(edit))
     }
 }
@@ -197,18 +219,46 @@ impl Edit {
             Self::AddCategory(key) | Self::MainCategory(key) => {
                 check_identifier(errors, "/operation/category", key, MAX_CATEGORY);
             }
-            Self::Prices(_) | Self::Status(_) => {}
+            Self::Prices(_) | Self::Enabled(_) | Self::Status(_) => {}
         }
     }
 
     /// Returns the product as it should be. A price can be out of bounds, which preparing the write detects.
-    pub(super) fn apply(&self, product: &Product, now: Timestamp) -> ProductInput {
+    pub(super) fn apply(
+        &self,
+        product: &Product,
+        market: Option<&Market>,
+        now: Timestamp,
+        planned: &mut Planned,
+    ) -> ProductInput {
         let mut input = product.to_input();
         let fields = &mut input.fields;
         match self {
             Self::Prices(edit) => {
                 for variant in &mut input.variants {
-                    edit.apply(&mut variant.fields, now);
+                    let variant = &mut variant.fields;
+                    let Some(market) = market else {
+                        edit.apply(&mut variant.regular_price, &mut variant.sale, now);
+                        continue;
+                    };
+                    if let Some(entry) =
+                        edit.changed_entry(variant, product.currency(), market, now)
+                    {
+                        variant.markets.insert(market.key.clone(), entry);
+                    } else {
+                        planned.skip_without_own_price(&market.key);
+                    }
+                }
+            }
+            Self::Enabled(enabled) => {
+                for variant in &mut input.variants {
+                    let variant = &mut variant.fields;
+                    if let Some(market) = market {
+                        let entry = variant.markets.entry(market.key.clone()).or_default();
+                        entry.enabled = *enabled;
+                    } else {
+                        variant.enabled = *enabled;
+                    }
                 }
             }
             Self::Status(status) => fields.status = *status,
@@ -226,29 +276,4 @@ impl Edit {
         }
         input
     }
-}
-
-impl PriceEdit {
-    fn apply(self, variant: &mut VariantFields, now: Timestamp) {
-        let regular = variant.regular_price;
-        match self {
-            Self::Set(amount) => variant.regular_price = amount,
-            Self::Add(amount) => variant.regular_price = regular.saturating_add(amount),
-            Self::Scale(change) => variant.regular_price = scale(regular, change),
-            Self::StartSale(discount, dates) => {
-                let price = scale(regular, -discount);
-                variant.sale = (price < regular).then_some(Sale { price, ..dates });
-            }
-            Self::EndSale => {
-                variant.sale.take_if(|sale| !sale.has_ended(now));
-            }
-        }
-    }
-}
-
-/// Adds basis points to an amount, and rounds half up.
-fn scale(amount: i64, basis_points: i64) -> i64 {
-    let whole = i128::from(WHOLE);
-    let scaled = (i128::from(amount) * (whole + i128::from(basis_points)) + whole / 2) / whole;
-    i64::try_from(scaled).unwrap_or(i64::MAX)
 }

@@ -1,5 +1,7 @@
 //! The effect of a task on one product.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use stanchion_kernel::Uuid;
@@ -18,6 +20,8 @@ pub struct Planned {
     pub step: Option<Step>,
     /// The changes that are left out.
     pub skips: Vec<SkippedChange>,
+    /// Number of variants that the start or end of a sale does not reach, by market.
+    pub missed_by_market: BTreeMap<String, usize>,
     pub(super) category: Option<String>,
     pub(super) name: String,
 }
@@ -93,6 +97,8 @@ pub enum SkipReason {
     Expired,
     /// This kind of change cannot be undone.
     Irreversible,
+    /// A variant has no price of its own in the market.
+    NoOwnPrice,
     /// It was locked, or the database has failed to write it. Another attempt can succeed.
     Failed,
     /// The write is invalid, or the stock does not allow it.
@@ -110,6 +116,7 @@ impl SkipReason {
             Self::SlugTaken => "Another product now has its former web address.",
             Self::Expired => "It was deleted more than 30 days ago.",
             Self::Irreversible => "This change cannot be undone.",
+            Self::NoOwnPrice => "Variants without their own price in this market stay as they are.",
             Self::Failed => {
                 "It could not be saved because of a technical problem. Try again later."
             }
@@ -204,6 +211,16 @@ impl Planned {
         self.skips.push(skipped);
     }
 
+    /// Reports that a variant is left out. One report stands for all variants of the product, because most prices may be converted.
+    pub(super) fn skip_without_own_price(&mut self, market: &str) {
+        if self.skips.is_empty() {
+            self.skips.push(SkippedChange {
+                field: Some(format!("markets.{market}.regular_price")),
+                ..self.skipped(SkipReason::NoOwnPrice)
+            });
+        }
+    }
+
     fn skipped(&self, reason: SkipReason) -> SkippedChange {
         SkippedChange {
             product_id: self.category.is_none().then_some(self.product_id),
@@ -219,9 +236,13 @@ impl Planned {
 
 /// Describes an invalid field without its JSON Pointer, because the merchant has sent no document.
 fn describe_invalid(error: &FieldError) -> String {
-    match error.pointer.split('/').nth(1).unwrap_or("values") {
-        "regular_price" => "Its price would be negative or too high.".to_owned(),
-        field => format!("Its {} {}.", field.replace('_', " "), error.message),
+    let path: Vec<&str> = error.pointer.split('/').skip(1).collect();
+    match path[..] {
+        ["regular_price"] | ["markets", _, "regular_price"] => {
+            "Its price would be negative or too high.".to_owned()
+        }
+        [field, ..] => format!("Its {} {}.", field.replace('_', " "), error.message),
+        [] => format!("Its values {}.", error.message),
     }
 }
 

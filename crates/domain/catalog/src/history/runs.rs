@@ -129,6 +129,9 @@ impl Catalog {
         if input.operation.ends_at.is_some_and(|end| end <= now) {
             return Err(FieldError::new("/operation/ends_at", "must be in the future").into());
         }
+        if input.operation.market.is_some() {
+            input.operation.find_market(&self.markets().await?)?;
+        }
         if let Some(action) = undone {
             self.check_undoable(action).await?;
         }

@@ -259,7 +259,14 @@ impl Job<'_> {
         }
         if let Some(write) = write {
             let factor = surprises::IMPORT_PRICE_FACTOR;
-            let found = surprises::find(current, write, &plan.rows, factor, context.now);
+            let found = surprises::find(
+                current,
+                write,
+                &plan.rows,
+                &self.run.markets,
+                factor,
+                context.now,
+            );
             plan.warnings.extend(found);
             plan.warnings
                 .extend(surprises::similar_options(write, &plan.rows));
@@ -456,7 +463,10 @@ impl Job<'_> {
     fn foresee(&mut self, plans: Vec<Planned>, write: &Write, stored: &Stored) {
         let current = stored.with_id(write.id);
         let first = surprises::first_sku(current, write, plans[0].first_sku());
-        self.run.target.preview().add(current, write, first);
+        self.run
+            .target
+            .preview()
+            .add(current, write, first, &self.run.markets);
         if write.is_new() {
             let saved = Saved {
                 slug: write.fields.slug.clone(),

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use stanchion_catalog::{Product, VariantFields, Write, currency};
+use stanchion_catalog::{Markets, Product, VariantFields, Write, currency};
 use utoipa::ToSchema;
 
 /// Largest number of variants in a preview.
@@ -44,7 +44,8 @@ pub struct ProductChange {
 pub struct FieldChange {
     /// A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
     /// `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
-    /// description and attributes have the prefix `variant/`. A variant whose new `sku` is `null` would be removed.
+    /// description and attributes have the prefix `variant/`, and its fields in a market `markets/KEY/`. A variant whose new `sku` is
+    /// `null` would be removed.
     #[schema(example = "regular_price")]
     pub field: String,
     /// Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects with `amount`, `decimal` and
@@ -60,7 +61,13 @@ pub struct Preview(Mutex<BTreeMap<String, ProductChange>>);
 
 impl Preview {
     /// Records the effect of a write. The changes of the product's own fields are listed with the variant that has the SKU `first`.
-    pub(super) fn add(&self, current: Option<&Product>, write: &Write, first: &str) {
+    pub(super) fn add(
+        &self,
+        current: Option<&Product>,
+        write: &Write,
+        first: &str,
+        markets: &Markets,
+    ) {
         let stored = current.map(Product::currency);
         let currency = stored.or(write.currency.as_deref()).unwrap_or_default();
         let name = &write.fields.name;
@@ -74,13 +81,15 @@ impl Preview {
         let mut main = product;
         main.retain(|name, value| current.is_none() && is_main(name, value));
         for variant in &write.variants {
-            let mut after = variant_fields(&variant.fields, currency);
+            let mut after = variant_fields(&variant.fields, currency, markets);
             let before = variant.before.as_ref();
             if before.is_none() {
-                after.retain(|name, value| is_main(name, value));
+                after.retain(|name, value| {
+                    is_main(name, value) || (name.starts_with("markets/") && *value != true)
+                });
                 after.extend(main.clone());
             }
-            let old = before.map(|before| variant_fields(before, currency));
+            let old = before.map(|before| variant_fields(before, currency, markets));
             let changes = compare(old.unwrap_or_default(), after);
             self.add_fields(&variant.fields.sku, name, before.is_none(), changes);
         }
@@ -143,15 +152,34 @@ impl Preview {
 }
 
 /// Returns the fields of a variant. Those that a product has too get a prefix.
-fn variant_fields(variant: &VariantFields, currency: &str) -> BTreeMap<String, Value> {
+fn variant_fields(
+    variant: &VariantFields,
+    currency: &str,
+    markets: &Markets,
+) -> BTreeMap<String, Value> {
     let ambiguous = ["description", "attributes/", "private_attributes/"];
     let rename = |(name, value): (String, Value)| {
         let is_ambiguous = ambiguous.iter().any(|start| name.starts_with(start));
         let prefix = if is_ambiguous { "variant/" } else { "" };
         (format!("{prefix}{name}"), value)
     };
-    let fields = fields(&json!(variant), currency);
-    fields.into_iter().map(rename).collect()
+    let mut all: BTreeMap<_, _> = fields(&json!(variant), currency)
+        .into_iter()
+        .map(rename)
+        .collect();
+    for market in markets.iter() {
+        let prefix = format!("markets/{}", market.key);
+        all.remove(&prefix);
+        let entry = variant
+            .markets
+            .get(&market.key)
+            .copied()
+            .unwrap_or_default();
+        for (name, value) in fields(&json!(entry), &market.fields.currency) {
+            all.insert(format!("{prefix}/{name}"), value);
+        }
+    }
+    all
 }
 
 /// Returns the fields of a document, with each attribute and each part of the sale as a field of its own.

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use stanchion_catalog::{Product, Sale, Status, VariantFields, Write, currency};
+use stanchion_catalog::{Market, Markets, Product, Sale, Status, VariantFields, Write, currency};
 use stanchion_kernel::Timestamp;
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -14,11 +14,81 @@ pub(super) const IMPORT_PRICE_FACTOR: i64 = 10;
 /// The same for a bulk change, whose typical mistake is "set to 10" instead of "lower by 10".
 const BULK_PRICE_FACTOR: i64 = 2;
 
-/// A variant with the status of its product.
+/// A variant's prices in the shop or in one market, with the status of its product.
 #[derive(Clone, Copy)]
-struct Offer<'a> {
-    fields: &'a VariantFields,
+struct Offer {
+    regular_price: i64,
+    sale: Option<Sale>,
+    enabled: bool,
     status: Status,
+}
+
+/// The shop itself, or one of its markets.
+#[derive(Clone, Copy)]
+struct PriceList<'a> {
+    market: Option<&'a Market>,
+    shop_currency: &'a str,
+}
+
+impl<'a> PriceList<'a> {
+    /// Lists the shop, and each market in which a variant has or had an entry. The others would only repeat the shop's warnings.
+    fn all_of(
+        old: Option<&'a VariantFields>,
+        new: &'a VariantFields,
+        markets: &'a Markets,
+        shop_currency: &'a str,
+    ) -> impl Iterator<Item = Self> {
+        let with_entry = markets
+            .iter()
+            .filter(move |market| {
+                let has_entry = |fields: &VariantFields| fields.markets.contains_key(&market.key);
+                has_entry(new) || old.is_some_and(has_entry)
+            })
+            .map(|market| Some(market.as_ref()));
+        std::iter::once(None)
+            .chain(with_entry)
+            .map(move |market| Self {
+                market,
+                shop_currency,
+            })
+    }
+
+    /// Returns `None` if the variant has no price here. A converted price counts, so that a variant's first own price is checked too.
+    fn offer(self, fields: &VariantFields, status: Status) -> Option<Offer> {
+        let Some(market) = self.market else {
+            return Some(Offer {
+                regular_price: fields.regular_price,
+                sale: fields.sale,
+                enabled: fields.enabled,
+                status,
+            });
+        };
+        let entry = fields.markets.get(&market.key).copied().unwrap_or_default();
+        let regular_price = entry.regular_price.or_else(|| {
+            market
+                .fields
+                .convert_regular_price(fields.regular_price, self.shop_currency)
+        })?;
+        Some(Offer {
+            regular_price,
+            sale: entry.sale,
+            enabled: fields.enabled && entry.enabled,
+            status,
+        })
+    }
+
+    fn currency(self) -> &'a str {
+        self.market
+            .map_or(self.shop_currency, |market| &market.fields.currency)
+    }
+
+    /// Names a variant in a warning.
+    fn label(self, sku: &str) -> String {
+        match self.market {
+            Some(market) => format!("{sku} in {}", market.key),
+            None => sku.to_owned(),
+        }
+    }
 }
 
 /// Returns the SKU that stands for a product in a report: the `stated` one, or else any.
@@ -36,9 +106,14 @@ pub(super) fn first_sku<'a>(
 }
 
 /// Returns the warnings about the prices in a bulk change's write, one for each finding. They have no line.
-pub fn surprising_prices(current: &Product, write: &Write, now: Timestamp) -> Vec<Warning> {
+pub fn surprising_prices(
+    current: &Product,
+    write: &Write,
+    markets: &Markets,
+    now: Timestamp,
+) -> Vec<Warning> {
     let mut warnings = Vec::new();
-    for (line, kind, example) in find(Some(current), write, &[], BULK_PRICE_FACTOR, now) {
+    for (line, kind, example) in find(Some(current), write, &[], markets, BULK_PRICE_FACTOR, now) {
         let message = match kind {
             "price_jump" => "A price would more than double, or fall by more than half.",
             "zero_price" => "A published product would be free.",
@@ -54,22 +129,35 @@ pub fn surprising_prices(current: &Product, write: &Write, now: Timestamp) -> Ve
 }
 
 /// Returns the warnings about an undo's write. If a price was 10 instead of 660 when a sale took 20 % off, shoppers would still pay 8.
-pub fn kept_sales(write: &Write, now: Timestamp) -> Vec<Warning> {
+pub fn kept_sales(
+    current: &Product,
+    write: &Write,
+    markets: &Markets,
+    now: Timestamp,
+) -> Vec<Warning> {
     let message =
         "A sale would continue at less than half of the restored price. End it or change it too.";
     let mut warnings = Vec::new();
-    for new in &write.variants {
-        if let Some(old) = &new.before
-            && let Some(sale) = new.fields.sale
-            && old.sale == Some(sale)
-            && !has_ended(&sale, now)
-            && (sale.price..new.fields.regular_price).contains(&old.regular_price)
-            && sale.price.saturating_mul(BULK_PRICE_FACTOR) < new.fields.regular_price
-        {
-            warnings.push(Warning {
-                message: message.to_owned(),
-                ..Warning::new("kept_sale", 0, &new.fields.sku)
-            });
+    let status = write.fields.status;
+    for variant in &write.variants {
+        let Some(before) = &variant.before else {
+            continue;
+        };
+        for list in PriceList::all_of(Some(before), &variant.fields, markets, current.currency()) {
+            if let Some(old) = list.offer(before, status)
+                && let Some(new) = list.offer(&variant.fields, status)
+                && let Some(sale) = new.sale
+                && old.sale == Some(sale)
+                && !has_ended(&sale, now)
+                && (sale.price..new.regular_price).contains(&old.regular_price)
+                && sale.price.saturating_mul(BULK_PRICE_FACTOR) < new.regular_price
+            {
+                warnings.push(Warning {
+                    message: message.to_owned(),
+                    ..Warning::new("kept_sale", 0, &list.label(&variant.fields.sku))
+                });
+                break;
+            }
         }
     }
     warnings
@@ -80,6 +168,7 @@ pub(super) fn find(
     current: Option<&Product>,
     write: &Write,
     rows: &[Row],
+    markets: &Markets,
     max_price_factor: i64,
     now: Timestamp,
 ) -> Vec<(u64, &'static str, String)> {
@@ -120,15 +209,28 @@ pub(super) fn find(
     }
     let lines = rows.iter().map(|row| (row.sku.as_deref(), row.line));
     let lines: HashMap<_, _> = lines.collect();
-    let code = current.map_or("", Product::currency);
+    let code = current
+        .map(Product::currency)
+        .or(write.currency.as_deref())
+        .unwrap_or_default();
     for (before, fields) in variants {
-        let old = before.map(|fields| Offer {
-            fields,
-            status: old_status,
-        });
         let line = lines.get(&Some(&*fields.sku)).copied();
-        for (kind, example) in compare(old, Offer { fields, status }, code, max_price_factor, now) {
-            found.push((line.unwrap_or(first_line), kind, example));
+        // A variant counts once for each kind, even if several markets are affected.
+        let mut kinds = Vec::new();
+        for list in PriceList::all_of(before, fields, markets, code) {
+            let old = before.and_then(|before| list.offer(before, old_status));
+            let label = list.label(&fields.sku);
+            let findings = match list.offer(fields, status) {
+                Some(new) => compare(old, new, &label, list.currency(), max_price_factor, now),
+                None if old.is_some_and(|old| old.enabled) => vec![("removed_price", label)],
+                None => Vec::new(),
+            };
+            for (kind, example) in findings {
+                if !kinds.contains(&kind) {
+                    kinds.push(kind);
+                    found.push((line.unwrap_or(first_line), kind, example));
+                }
+            }
         }
     }
     found
@@ -165,42 +267,41 @@ pub(super) fn similar_options(write: &Write, rows: &[Row]) -> Vec<(u64, &'static
 }
 
 fn compare(
-    old: Option<Offer<'_>>,
-    new: Offer<'_>,
+    old: Option<Offer>,
+    new: Offer,
+    label: &str,
     code: &str,
     max_price_factor: i64,
     now: Timestamp,
 ) -> Vec<(&'static str, String)> {
     let mut found = Vec::new();
-    let sku = &new.fields.sku;
     let is_open = |sale: &Sale| !has_ended(sale, now);
     // A scheduled sale counts, because nobody reads a report when it starts.
-    let lowest = |offer: Offer<'_>| {
-        let regular = offer.fields.regular_price;
-        let sale = offer.fields.sale.filter(is_open);
+    let lowest = |offer: Offer| {
+        let regular = offer.regular_price;
+        let sale = offer.sale.filter(is_open);
         sale.map_or(regular, |sale| sale.price.min(regular))
     };
-    let is_free = |offer: Offer<'_>, amount: i64| {
-        offer.status == Status::Active && offer.fields.enabled && amount == 0
-    };
+    let is_free =
+        |offer: Offer, amount: i64| offer.status == Status::Active && offer.enabled && amount == 0;
     if is_free(new, lowest(new)) && !old.is_some_and(|old| is_free(old, lowest(old))) {
-        found.push(("zero_price", sku.clone()));
+        found.push(("zero_price", label.to_owned()));
     }
     let Some(old) = old else {
         return found;
     };
     let is_planned = |sale: Sale| sale.has_dates() && is_open(&sale);
-    if old.fields.sale.is_some_and(is_planned) && !new.fields.sale.is_some_and(is_planned) {
-        found.push(("removed_sale", sku.clone()));
+    if old.sale.is_some_and(is_planned) && !new.sale.is_some_and(is_planned) {
+        found.push(("removed_sale", label.to_owned()));
     }
-    match (old.fields.enabled, new.fields.enabled) {
-        (true, false) => found.push(("new_status", format!("{sku}: enabled to disabled"))),
-        (false, true) => found.push(("new_status", format!("{sku}: disabled to enabled"))),
+    match (old.enabled, new.enabled) {
+        (true, false) => found.push(("new_status", format!("{label}: enabled to disabled"))),
+        (false, true) => found.push(("new_status", format!("{label}: disabled to enabled"))),
         _ => {}
     }
     let changes = [
         [lowest(old), lowest(new)],
-        [old.fields.regular_price, new.fields.regular_price],
+        [old.regular_price, new.regular_price],
     ];
     let is_jump = |&[before, after]: &[i64; 2]| {
         let limit = before.min(after).saturating_mul(max_price_factor);
@@ -208,7 +309,7 @@ fn compare(
     };
     if let Some(amounts) = changes.into_iter().find(is_jump) {
         let [before, after] = amounts.map(|amount| currency::decimal(amount, code));
-        found.push(("price_jump", format!("{sku}: {before} to {after}")));
+        found.push(("price_jump", format!("{label}: {before} to {after}")));
     }
     found
 }

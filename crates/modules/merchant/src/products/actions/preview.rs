@@ -1,5 +1,6 @@
 //! The preview of a bulk change or an undo. It makes the same plans as the run, and writes nothing.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -31,6 +32,10 @@ pub(crate) struct ActionPreview {
     changed_variants: usize,
     /// Number of products that would be skipped, as a whole or in some fields.
     skipped: i64,
+    /// Number of variants that a sale will miss, by the key of each market that has any. For `start_sale`, they are for sale there but
+    /// will not get this sale, for example because they have their own price. For `end_sale`, they keep another sale there.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    missed_by_market: BTreeMap<String, usize>,
     /// The first changes, with at most 100 fields in all.
     changes: Vec<CatalogChange>,
     /// The first 100 skipped changes.
@@ -67,6 +72,7 @@ impl Products {
             total: selection.total,
             ..ActionPreview::default()
         };
+        let markets = self.shop.catalog().markets().await?;
         let mut last = None;
         loop {
             let ids = self.shop.catalog().selected_after(selection, last).await?;
@@ -77,9 +83,9 @@ impl Products {
                 last = Some(planned.product_id);
                 if let Some(Step::Write { current, write }) = &planned.step {
                     let warnings = if selection.task.is_undo() {
-                        kept_sales(write, preview.previewed_at)
+                        kept_sales(current, write, &markets, preview.previewed_at)
                     } else {
-                        surprising_prices(current, write, preview.previewed_at)
+                        surprising_prices(current, write, &markets, preview.previewed_at)
                     };
                     for warning in warnings {
                         preview.warn(warning);
@@ -113,6 +119,9 @@ impl ActionPreview {
         {
             change.fields.truncate(SAMPLE_SIZE - shown);
             self.changes.push(change);
+        }
+        for (market, missed) in planned.missed_by_market {
+            *self.missed_by_market.entry(market).or_default() += missed;
         }
         self.skips.extend(planned.skips);
         self.skips.truncate(SAMPLE_SIZE);
