@@ -39,8 +39,10 @@ pub fn export_sheet(
             products.iter().for_each(|product| columns.add(product));
             Ok(columns)
         });
+    let catalog = catalog.clone();
     let rest = async move {
         let mut columns = columns.await?;
+        columns.add_markets(&catalog.markets().await?);
         let header = Bytes::from(columns.finish());
         let columns = Arc::new(columns);
         let rows =

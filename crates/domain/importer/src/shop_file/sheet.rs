@@ -12,20 +12,21 @@ mod export;
 mod product;
 mod row;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io::{self, Read, Seek};
 use std::sync::Arc;
 
-use stanchion_catalog::{Catalog, CatalogError, FieldError, check_sku, is_slug};
+use stanchion_catalog::{Catalog, CatalogError, FieldError, Market, check_sku, is_slug};
 use stanchion_kernel::{Timestamp, Uuid};
 
-use self::columns::PRICE;
 pub(super) use self::columns::column;
+use self::columns::{PRICE, market_column};
 pub use self::export::{SheetColumns, SheetStock};
 use self::product::SheetProduct;
 use self::row::SheetRow;
 use super::mapping::IGNORE;
 use super::table::{OPEN_QUOTE, Place, Row, Table};
+use super::values::one_line;
 use super::{Mapping, Report, ShopFileError};
 use crate::import::batch::Batcher;
 use crate::import::seen::SeenSkus;
@@ -173,11 +174,17 @@ impl<R: Read + Seek> Sheet<R> {
             let keep = |column: &String| Some(column.clone()).filter(is_used).unwrap_or_default();
             self.columns = self.columns.iter().map(keep).collect();
         }
+        let markets = named_markets(&self.columns, &catalog).await?;
         let entries = self.index(&catalog, seen, &batcher).await?;
         let restores = self.has_products();
         let mut products = 0;
         for entries in entries.chunk_by(|a, b| a.first_row == b.first_row) {
-            let mut product = SheetProduct::new(entries[0].product, set_stock, restores);
+            let mut product = SheetProduct::new(
+                entries[0].product,
+                set_stock,
+                restores,
+                Arc::clone(&markets),
+            );
             for entry in entries {
                 let row = self.table.row_at(entry.place).map_err(io::Error::from)?;
                 let row = SheetRow::new(&self.columns, &row, product.last_row(), self.exported_at);
@@ -257,4 +264,28 @@ impl<R: Read + Seek> Sheet<R> {
             slug: filled("slug").filter(|slug| is_slug(slug)),
         })
     }
+}
+
+/// Finds the markets that have a column in the file.
+async fn named_markets(
+    columns: &[String],
+    catalog: &Catalog,
+) -> Result<Arc<[Arc<Market>]>, ImportFailure> {
+    let keys: BTreeSet<&str> = columns
+        .iter()
+        .filter_map(|column| Some(market_column(column)?.1))
+        .collect();
+    if keys.is_empty() {
+        return Ok(Arc::default());
+    }
+    let markets = catalog.markets().await.map_err(CatalogError::from)?;
+    let find = |key: &str| {
+        markets.get(key).cloned().ok_or_else(|| {
+            ImportFailure::Options(format!(
+                "the file has columns for the market `{}`, which does not exist: create it first, or map them to `ignore`",
+                one_line(key)
+            ))
+        })
+    };
+    keys.into_iter().map(find).collect()
 }

@@ -218,6 +218,18 @@ pub(super) fn damage(cell: &str, stored: &str) -> Option<&'static str> {
         .then_some("has garbled letters: open and save the file as UTF-8")
 }
 
+pub(super) fn write_flag(flag: bool) -> String {
+    String::from(if flag { "yes" } else { "no" })
+}
+
+pub(super) fn read_flag(cell: &str) -> Result<bool, &'static str> {
+    match &*cell.to_lowercase() {
+        "yes" | "true" | "1" => Ok(true),
+        "no" | "false" | "0" => Ok(false),
+        _ => Err("must be `yes` or `no`"),
+    }
+}
+
 /// Writes minor units as a decimal number. Three decimals are protected, because in many countries `1.299` is more than a thousand.
 pub(super) fn write_amount(amount: i64, code: &str) -> String {
     let text = currency::decimal(amount, code);

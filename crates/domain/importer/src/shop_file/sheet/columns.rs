@@ -50,6 +50,15 @@ pub(super) const PREFIXED: [(&str, Part, &str); 5] = [
     ("variant_attribute:", Variant, "attributes"),
     ("variant_private:", Variant, "private_attributes"),
 ];
+/// The fields that have a column for each market, such as `regular_price:us`.
+pub(super) const MARKET_FIELDS: [&str; 6] = [
+    "enabled",
+    "regular_price",
+    "sale_price",
+    "sale_starts_at",
+    "sale_ends_at",
+    "currency",
+];
 /// Another header for `regular_price`, which price lists often have. If a file has both, this one is the price that shoppers pay.
 pub(super) const PRICE: &str = "price";
 
@@ -63,8 +72,18 @@ pub(in crate::shop_file) fn column(header: &str) -> Option<String> {
         return Some(header.to_lowercase()).filter(|name| name == PRICE || is_fixed(name));
     };
     let prefix = format!("{}:", prefix.to_lowercase());
+    if market_column(&prefix).is_some() {
+        return Some(prefix + &name.trim().to_lowercase());
+    }
     let is_known = PREFIXED.iter().any(|(known, ..)| *known == prefix);
     is_known.then(|| prefix + name.trim())
+}
+
+/// Splits a market's column into its field and the market's key.
+pub(super) fn market_column(column: &str) -> Option<(&str, &str)> {
+    column
+        .split_once(':')
+        .filter(|(field, _)| MARKET_FIELDS.contains(field))
 }
 
 /// The place of a column's value in the JSON of a product or a variant.
@@ -77,7 +96,7 @@ pub(super) struct Field<'a> {
 }
 
 impl<'a> Field<'a> {
-    /// Returns `None` for the columns that identify a row, and for prices and quantities.
+    /// Returns `None` for the columns that identify a row, and for prices, quantities and markets.
     pub(super) fn of(column: &'a str) -> Option<Self> {
         for (prefix, part, name) in PREFIXED {
             if let key @ Some(_) = column.strip_prefix(prefix) {
@@ -107,8 +126,7 @@ impl<'a> Field<'a> {
     /// Returns the text that an export writes for this field of a document.
     pub(super) fn text(self, document: &Value) -> String {
         match (self.name, self.get(document)) {
-            ("enabled" | "track_stock", Value::Bool(true)) => "yes".to_owned(),
-            ("enabled" | "track_stock", Value::Bool(false)) => "no".to_owned(),
+            ("enabled" | "track_stock", Value::Bool(flag)) => cells::write_flag(*flag),
             ("options", Value::Array(options)) => {
                 let names = options.iter().map(|option| option["name"].clone());
                 cells::list(&names.collect())

@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde_json::{Value, json};
-use stanchion_catalog::{Attributes, Audience, Product, ShownVariant, VariantView};
+use stanchion_catalog::{
+    Attributes, Audience, MarketEntries, MarketEntry, Markets, Product, ShownVariant, VariantView,
+};
 use stanchion_kernel::Timestamp;
 
 use super::cells;
-use super::columns::{FIXED, Field, Part};
+use super::columns::{FIXED, Field, MARKET_FIELDS, Part, market_column};
 
 /// The columns that only editors get. Other exports leave out sales that are not in effect, and without the date columns, an import does
 /// not take that for their removal.
@@ -37,6 +39,8 @@ pub struct SheetStock {
 pub struct SheetColumns {
     audience: Audience<'static>,
     columns: Vec<String>,
+    /// The currency of each market that has columns.
+    currencies: HashMap<String, String>,
     /// Number of products with each option and attribute, by its column.
     counts: BTreeMap<String, usize>,
 }
@@ -52,7 +56,22 @@ impl SheetColumns {
         Self {
             audience,
             columns: fixed.map(str::to_owned).collect(),
+            currencies: HashMap::new(),
             counts: BTreeMap::new(),
+        }
+    }
+
+    /// Adds the columns of each market, if the export is for an editor.
+    pub fn add_markets(&mut self, markets: &Markets) {
+        if self.audience != Audience::Editor {
+            return;
+        }
+        for market in markets.iter() {
+            let key = &market.key;
+            self.columns
+                .extend(MARKET_FIELDS.map(|field| format!("{field}:{key}")));
+            self.currencies
+                .insert(key.clone(), market.fields.currency.clone());
         }
     }
 
@@ -108,11 +127,18 @@ impl SheetColumns {
         let variants = products.into_iter().flat_map(move |product| {
             let view = product.shown_to(audience).view();
             let details = Arc::new(json!(view.details));
-            view.variants
+            let mut entries: HashMap<_, _> = product
+                .variants
                 .into_iter()
-                .map(move |variant| (Arc::clone(&details), variant))
+                .map(|variant| (variant.id, variant.fields.markets))
+                .collect();
+            view.variants.into_iter().map(move |variant| {
+                let markets = entries.remove(&variant.id).unwrap_or_default();
+                (Arc::clone(&details), variant, markets)
+            })
         });
-        let mut rows = variants.map(move |(product, variant)| self.row(&product, &variant, &stock));
+        let mut rows = variants
+            .map(move |(product, variant, markets)| self.row(&product, &variant, &markets, &stock));
         std::iter::from_fn(move || {
             let mut chunk = rows.next()?;
             while chunk.len() < CHUNK_BYTES
@@ -125,29 +151,38 @@ impl SheetColumns {
     }
 
     /// The column `quantity` stays empty, so that an import sets only the quantities that the merchant has entered.
-    fn row(&self, product: &Value, view: &VariantView, stock: &SheetStock) -> Vec<u8> {
+    fn row(
+        &self,
+        product: &Value,
+        view: &VariantView,
+        markets: &MarketEntries,
+        stock: &SheetStock,
+    ) -> Vec<u8> {
         let document = json!(view);
         let currency = &view.price.currency;
-        let amount = |amount: Option<i64>| amount.map(|units| cells::write_amount(units, currency));
-        let time = |time: Option<Timestamp>| {
-            time.map(|time| cells::protect(cells::text(&json!(time)).replace(".000000Z", "Z")))
+        let in_shop = MarketEntry {
+            regular_price: Some(view.regular_price),
+            sale: view.sale,
+            enabled: view.enabled,
         };
-        let cell = |column: &str| match column {
-            "id" => Some(view.id.to_string()),
-            "version" => Some(product["version"].to_string()),
-            "sku" => Some(cells::protect(view.sku.clone())),
-            "regular_price" => amount(Some(view.regular_price)),
-            "sale_price" => amount(view.sale.map(|sale| sale.price)),
-            "sale_starts_at" => time(view.sale.and_then(|sale| sale.starts_at)),
-            "sale_ends_at" => time(view.sale.and_then(|sale| sale.ends_at)),
-            "cost" => amount(view.cost),
-            "currency" => Some(currency.clone()),
-            "exported_quantity" => stock.on_hand.get(&view.sku).map(i64::to_string),
-            "exported_at" => time(stock.read_at),
-            _ => Field::of(column).map(|field| match field.part {
-                Part::Product => cells::protect(field.text(product)),
-                Part::Variant => cells::protect(field.text(&document)),
-            }),
+        let cell = |column: &str| {
+            if let Some((field, key)) = market_column(column) {
+                let entry = markets.get(key).copied().unwrap_or_default();
+                return entry_cell(field, entry, self.currencies.get(key)?);
+            }
+            match column {
+                "id" => Some(view.id.to_string()),
+                "version" => Some(product["version"].to_string()),
+                "sku" => Some(cells::protect(view.sku.clone())),
+                "cost" => view.cost.map(|cost| cells::write_amount(cost, currency)),
+                "exported_quantity" => stock.on_hand.get(&view.sku).map(i64::to_string),
+                "exported_at" => stock.read_at.map(time_cell),
+                _ if MARKET_FIELDS.contains(&column) => entry_cell(column, in_shop, currency),
+                _ => Field::of(column).map(|field| match field.part {
+                    Part::Product => cells::protect(field.text(product)),
+                    Part::Variant => cells::protect(field.text(&document)),
+                }),
+            }
         };
         line(
             self.columns
@@ -155,6 +190,23 @@ impl SheetColumns {
                 .map(|column| cell(column).unwrap_or_default()),
         )
     }
+}
+
+/// Writes one of the [`MARKET_FIELDS`]. A converted price stays empty, because an import would make it the variant's own.
+fn entry_cell(field: &str, entry: MarketEntry, currency: &str) -> Option<String> {
+    match field {
+        "enabled" => Some(cells::write_flag(entry.enabled)),
+        "regular_price" => Some(cells::write_amount(entry.regular_price?, currency)),
+        "sale_price" => Some(cells::write_amount(entry.sale?.price, currency)),
+        "sale_starts_at" => entry.sale?.starts_at.map(time_cell),
+        "sale_ends_at" => entry.sale?.ends_at.map(time_cell),
+        "currency" => Some(currency.to_owned()),
+        _ => None,
+    }
+}
+
+fn time_cell(time: Timestamp) -> String {
+    cells::protect(cells::text(&json!(time)).replace(".000000Z", "Z"))
 }
 
 fn line(cells: impl Iterator<Item = impl AsRef<[u8]>>) -> Vec<u8> {

@@ -1,14 +1,15 @@
 //! Plans the change of a product from all its rows.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 use stanchion_catalog::limits::MAX_VARIANTS;
 use stanchion_catalog::{
-    CatalogError, EditKind, FieldError, Precondition, Product, ProductEdit, ProductInput, Variant,
-    is_slug,
+    CatalogError, EditKind, FieldError, Market, Precondition, Product, ProductEdit, ProductInput,
+    Variant, is_slug,
 };
-use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_kernel::Uuid;
 
 use super::columns::Field;
 use super::row::{Base, RowChange, SheetRow, error};
@@ -26,16 +27,24 @@ pub(super) struct SheetProduct {
     set_stock: bool,
     /// Whether the rows put back on sale what an import has withdrawn.
     restores: bool,
+    /// The markets that have a column.
+    markets: Arc<[Arc<Market>]>,
     rows: Vec<SheetRow>,
     bytes: usize,
 }
 
 impl SheetProduct {
-    pub(super) fn new(id: Option<Uuid>, set_stock: bool, restores: bool) -> Self {
+    pub(super) fn new(
+        id: Option<Uuid>,
+        set_stock: bool,
+        restores: bool,
+        markets: Arc<[Arc<Market>]>,
+    ) -> Self {
         Self {
             id,
             set_stock,
             restores,
+            markets,
             rows: Vec::new(),
             bytes: 0,
         }
@@ -77,6 +86,7 @@ impl SheetProduct {
             product: current,
             fields: json!(current.map(|product| &product.fields)),
             set_stock: self.set_stock,
+            markets: &self.markets,
             context,
         };
         let variants = current.map_or(&[][..], |product| &product.variants);
@@ -147,7 +157,7 @@ impl Draft for SheetProduct {
             if valid.is_empty() {
                 break;
             }
-            match apply(&valid, current, context.now) {
+            match apply(&valid, current, context) {
                 Ok(input) => {
                     plan.input = Some(input);
                     break;
@@ -167,8 +177,12 @@ impl Draft for SheetProduct {
                 plan.stocks.push((line, stock));
             }
             if change.errors.is_empty() {
-                plan.warnings
-                    .extend(change.warning.map(|kind| (line, kind, sku.clone())));
+                plan.warnings.extend(
+                    change
+                        .warnings
+                        .into_iter()
+                        .map(|(kind, example)| (line, kind, example)),
+                );
                 plan.rows.push(Row {
                     line,
                     sku: Some(sku),
@@ -244,7 +258,7 @@ fn check_agreement(changes: &mut [RowChange<'_>]) {
 fn apply(
     changes: &[&mut RowChange<'_>],
     current: Option<&Product>,
-    now: Timestamp,
+    context: &Context,
 ) -> Result<ProductInput, CatalogError> {
     let mut document = json!({});
     let mut variants = Vec::new();
@@ -263,7 +277,7 @@ fn apply(
     }
     document["variants"] = Value::Array(variants);
     let edit = ProductEdit::parse(document, EditKind::Line)?;
-    let mut input = edit.apply(current, &Precondition::Any, now)?;
+    let mut input = edit.apply_in(&context.markets, current, &Precondition::Any, context.now)?;
     // The import checks the product again, but could then only reject all its rows.
     if changes.len() > 1 {
         FieldError::none_in(input.check(current))?;

@@ -1,19 +1,20 @@
 //! Compares a row with its stored variant and product.
 
+mod prices;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
 use stanchion_catalog::{
-    CatalogError, FieldError, Product, Status, Variant, VariantFields, currency, normalize_sku,
-    pointer_to,
+    CatalogError, FieldError, Market, Product, Status, Variant, currency, normalize_sku, pointer_to,
 };
 use stanchion_kernel::{Timestamp, Uuid};
 
 use super::cells;
-use super::columns::{Field, PRICE, Part};
+use super::columns::{Field, Part};
 use crate::plan::Context;
-use crate::shop_file::prices::{Cell, SaleCells, has_ended};
+use crate::shop_file::prices::Cell;
 use crate::shop_file::table::Row;
 use crate::{StatedQuantity, withdrawn};
 
@@ -39,6 +40,8 @@ pub(super) struct Base<'a> {
     /// Its own fields as JSON.
     pub fields: Value,
     pub set_stock: bool,
+    /// The markets that have a column.
+    pub markets: &'a [Arc<Market>],
     pub context: &'a Context,
 }
 
@@ -55,8 +58,8 @@ pub(super) struct RowChange<'a> {
     pub currency: Option<String>,
     pub quantity: Option<StatedQuantity>,
     pub sets_stock: bool,
-    /// Kind of the warning, if shoppers will not pay what the row says.
-    pub warning: Option<&'static str>,
+    /// The kind and the example of each warning that shoppers will not pay what the row says.
+    pub warnings: Vec<(&'static str, String)>,
     pub errors: Vec<FieldError>,
 }
 
@@ -159,7 +162,7 @@ impl SheetRow {
             currency: None,
             quantity: None,
             sets_stock: false,
-            warning: None,
+            warnings: Vec::new(),
             errors: Vec::new(),
         };
         let code = match self.check_id(variant).and_then(|()| self.currency(base)) {
@@ -169,9 +172,14 @@ impl SheetRow {
         self.compare_fields(&mut change, base);
         let errors = &mut change.errors;
         let fields = variant.map(|variant| &variant.fields);
-        change.warning =
-            self.set_prices(&mut change.patch, errors, fields, &code, base.context.now);
+        let warning = self.set_prices(&mut change.patch, errors, fields, &code, base.context.now);
+        change
+            .warnings
+            .extend(warning.map(|kind| (kind, change.sku.to_owned())));
         change.quantity = self.quantity(errors, variant.is_none());
+        for market in base.markets {
+            self.set_market(&mut change, market, &code, base.context.now);
+        }
         change.sets_stock = base.set_stock && change.quantity.is_some();
         change.currency = base.product.is_none().then_some(code);
         change
@@ -288,89 +296,6 @@ impl SheetRow {
             ),
         }
     }
-
-    /// Adds the amounts and the sale that differ from the stored ones. Returns the kind of a warning.
-    fn set_prices(
-        &self,
-        patch: &mut Value,
-        errors: &mut Vec<FieldError>,
-        current: Option<&VariantFields>,
-        currency: &str,
-        now: Timestamp,
-    ) -> Option<&'static str> {
-        let decimals = currency::decimals(currency);
-        let amount = |cell: &str| {
-            cells::read_amount(cell, decimals).ok_or_else(|| {
-                format!("must be an amount in {currency} with at most {decimals} decimals, without thousands separators")
-            })
-        };
-        let time = |cell: &str| {
-            let message = "must be a time with its offset from UTC, such as 2030-01-31T23:00:00Z";
-            cell.parse::<Timestamp>().map_err(|_| message.to_owned())
-        };
-        let price = self.cell(errors, PRICE, amount).or(None);
-        let stated_regular = self.cell(errors, "regular_price", amount).or(None);
-        let regular = stated_regular.max(price);
-        if regular.is_some() && regular != current.map(|old| old.regular_price) {
-            patch["regular_price"] = json!(regular);
-        }
-        let old_cost = current.and_then(|old| *old.cost);
-        let cost = self.cell(errors, "cost", amount).or(old_cost);
-        if cost != old_cost {
-            patch["cost"] = json!(cost);
-        }
-        let mut sale_cells = SaleCells {
-            price: self.cell(errors, "sale_price", amount),
-            starts_at: self.cell(errors, "sale_starts_at", time),
-            ends_at: self.cell(errors, "sale_ends_at", time),
-        };
-        // Beside a column for the regular price, `price` is what shoppers pay.
-        if let Some(paid) = price.filter(|_| self.get("regular_price").is_some()) {
-            sale_cells.price = if price < regular {
-                Cell::Filled(paid)
-            } else {
-                Cell::Empty
-            };
-        }
-        let old_sale = current.and_then(|old| old.sale);
-        // A public export has no date columns and omits a sale that is not below the regular price, so its empty cell is not an edit.
-        let is_omitted = current.is_some_and(|old| {
-            let highest = old.regular_price.max(regular.unwrap_or(0));
-            old_sale.is_some_and(|sale| !sale.has_dates() && sale.price >= highest)
-        });
-        if is_omitted && sale_cells.price == Cell::Empty && sale_cells.starts_at == Cell::Unknown {
-            sale_cells.price = Cell::Unknown;
-        }
-        let sale = sale_cells.apply(old_sale, now);
-        let date = sale_cells
-            .starts_at
-            .or(None)
-            .or(sale_cells.ends_at.or(None));
-        let has_price = self.get("sale_price").is_some() || sale_cells.price != Cell::Unknown;
-        if date.is_some() && old_sale.is_none() && !has_price {
-            errors.push(error("sale_price", "is required for a sale with dates"));
-        }
-        if sale != old_sale {
-            patch["sale"] = json!(sale);
-        }
-        if sale_cells.is_overruled(old_sale, now) {
-            return Some("kept_sale");
-        }
-        if stated_regular > Some(0) && stated_regular < price {
-            return Some("low_compare_at");
-        }
-        let sale = sale?;
-        let regular = regular.or(current.map(|old| old.regular_price))?;
-        let has_new_price = old_sale.is_none_or(|old| old.price != sale.price);
-        if has_new_price && sale.price > regular {
-            Some("high_sale_price")
-        } else if has_new_price && old_sale.is_some() && has_ended(&sale, now) {
-            Some("ended_sale")
-        } else {
-            let is_hidden = price.is_some() && sale.is_in_effect(regular, now);
-            (is_hidden && sale_cells.price == Cell::Unknown).then_some("hidden_price")
-        }
-    }
 }
 
 /// Returns the value of a cell, unless the field has it already in the stored `document`.
@@ -395,11 +320,7 @@ fn new_value(
             .parse::<i64>()
             .map_err(|_| "must be an integer")?
             .into(),
-        ("enabled" | "track_stock", _) => match &*cell.to_lowercase() {
-            "yes" | "true" | "1" => true.into(),
-            "no" | "false" | "0" => false.into(),
-            _ => return Err("must be `yes` or `no`"),
-        },
+        ("enabled" | "track_stock", _) => cells::read_flag(cell)?.into(),
         ("attributes" | "private_attributes", _) => cells::read_attribute(cell, stored),
         _ => cells::unquote(cell, stored, cells::is_padded).into(),
     };
