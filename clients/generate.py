@@ -28,7 +28,7 @@ EXACT = {"claim_jobs", "get_job", "list_jobs"}
 LINES = {"count_stock": ("CountLine", "CountReport"), "import_catalog": ("ImportLine", "ImportReport")}
 # Responses that a route accepts as its body. Python must name them, because a `TypedDict` with required keys does not match one with
 # optional keys.
-ECHOES = {"put_product": ["Product", "ProductPage"], "put_variant": ["Variant"]}
+ECHOES = {"put_product": ["Product", "ProductPage"], "put_variant": ["Variant"], "put_market": ["Market"]}
 
 Json = dict[str, Any]
 

@@ -601,3 +601,31 @@ def test_cancelling_an_embedded_worker_returns_its_jobs(direct):
     asyncio.run(main())
     job = direct.get_job(id)
     assert (job["state"], job["failures"]) == ("waiting", 0)
+
+
+def test_a_markets_price_is_converted_modified_and_removed(connect, stocked):
+    client = connect()
+    id, sku = stocked()
+    market = unique()[:32]
+
+    def price():
+        return client.get_availability(sku=[sku], market=market)["items"][0]["price"]["amount"]
+
+    def raise_price(variant):
+        own = variant.get("markets", {}).get(market, {})
+        return {"markets": {market: {"regular_price": own.get("regular_price", 200) + 1}}}
+
+    created = client.put_market(market, {"currency": "JPY", "rate": "160", "follows_sales": True})
+    assert price() == 160
+    assert failure(api.ProblemError, connect(api_key=None).get_product, id, market=market).type == "unknown-market"
+    view = client.get_product(id, market=market)
+    failure(api.ValidationError, client.put_product, id, view, if_match="*")
+
+    variant_id = view["variants"][0]["id"]
+    client.modify_variant(variant_id, raise_price)
+    client.modify_variant(variant_id, raise_price)
+    client.modify_product(id, lambda product: {"variants": [{"sku": sku, **raise_price(product["variants"][0])}]})
+    assert price() == 203
+    client.modify_variant(variant_id, lambda variant: {"markets": {market: None}})
+    client.put_market(market, {**created, "rate": "170"}, if_match=etag_of(created))
+    assert price() == 170

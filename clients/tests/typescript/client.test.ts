@@ -539,3 +539,22 @@ test("a page on another origin and without TLS uses the package", async (context
   const expected = { isSecureContext: false, offer: sku, found: "number", etag: "string", error: "NotFoundError", cart: "held" };
   assert.deepEqual(await page.evaluate(inPage, { url, apiKey, id, lines }), expected);
 });
+
+test("a market's price is converted, modified and removed", async () => {
+  const { id, variantId, sku } = await stocked();
+  const market = unique().slice(0, 32);
+  const price = async () => (await direct.getAvailability({ sku: [sku], market })).items[0].price.amount;
+  const created = await direct.putMarket(market, { currency: "JPY", rate: "160", follows_sales: true });
+  assert.equal(await price(), 160);
+  assert.equal((await failure(api.ProblemError, new Stanchion(BASE).getProduct(id, { market }))).type, "unknown-market");
+  await failure(api.ValidationError, direct.putProduct(id, await direct.getProduct(id, { market }), { ifMatch: "*" }));
+
+  const raise = ({ markets }: api.Variant) => ({ markets: { [market]: { regular_price: (markets?.[market]?.regular_price ?? 200) + 1 } } });
+  await direct.modifyVariant(variantId, raise);
+  await direct.modifyVariant(variantId, raise);
+  await direct.modifyProduct(id, ({ variants }) => ({ variants: [{ sku, ...raise(variants[0]) }] }));
+  assert.equal(await price(), 203);
+  await direct.modifyVariant(variantId, () => ({ markets: { [market]: null } }));
+  await direct.putMarket(market, { ...created, rate: "170" }, { ifMatch: etagOf(created) });
+  assert.equal(await price(), 170);
+});

@@ -37,18 +37,18 @@ export class Stanchion extends Operations {
   /**
    * Reads a product by its id or slug, and applies the patch that `change` returns. If the product's own fields or a variant that the
    * patch changes were edited in between, it starts again, up to eight times. After a lost response it throws an `UnknownOutcomeError`,
-   * because starting again could apply the change twice.
+   * because starting again could apply the change twice. It reads with `details`, so `change` sees each variant's `markets`.
    */
   modifyProduct(product: string, change: Change<ProductPage, ProductPatch>, options?: RequestOptions): Promise<Product> {
     const write = (current: ProductPage, patch: ProductPatch) =>
       this.updateProduct(current.id, patch, { ...options, ifMatch: etagOf(current) });
-    return modify(() => this.getProduct(product, fresh(options)), change, write, options?.signal);
+    return modify(() => this.getProduct(product, { ...fresh(options), details: true }), change, write, options?.signal);
   }
 
   /** Like {@link modifyProduct}, for one variant. Edits of the product or its other variants are no conflict. */
   modifyVariant(id: string, change: Change<VariantItem, VariantPatch>, options?: RequestOptions): Promise<Variant> {
     const write = (current: VariantItem, patch: VariantPatch) => this.updateVariant(id, patch, { ...options, ifMatch: etagOf(current) });
-    return modify(() => this.getVariant(id, fresh(options)), change, write, options?.signal);
+    return modify(() => this.getVariant(id, { ...fresh(options), details: true }), change, write, options?.signal);
   }
 
   /** Like {@link modifyProduct}, for a cart. A confirmation has no such helper, because the customer must accept a changed cart. */

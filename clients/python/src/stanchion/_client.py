@@ -41,10 +41,11 @@ class Stanchion(Operations):
         """Read a product by its id or slug, and apply the patch that `change` returns.
 
         If the product's own fields or a variant that the patch changes were edited in between, start again, up to eight times. After a
-        lost response it raises `UnknownOutcomeError`, because starting again could apply the change twice.
+        lost response it raises `UnknownOutcomeError`, because starting again could apply the change twice. It reads with `details`, so
+        `change` sees each variant's `markets`.
         """
         return _modify(
-            lambda: self.get_product(product, **_fresh(options)),
+            lambda: self.get_product(product, details=True, **_fresh(options)),
             change,
             lambda current, patch: self.update_product(current["id"], patch, if_match=etag_of(current), **options),
         )
@@ -52,7 +53,7 @@ class Stanchion(Operations):
     def modify_variant(self, id: str, change: Callable[[VariantItem], VariantPatch], **options: Unpack[RequestOptions]) -> Variant:
         """Like `modify_product`, for one variant. Edits of the product or its other variants are no conflict."""
         return _modify(
-            lambda: self.get_variant(id, **_fresh(options)),
+            lambda: self.get_variant(id, details=True, **_fresh(options)),
             change,
             lambda current, patch: self.update_variant(id, patch, if_match=etag_of(current), **options),
         )
@@ -80,7 +81,7 @@ class AsyncStanchion(AsyncOperations):
     ) -> Product:
         """Like `Stanchion.modify_product`. `change` can be a coroutine function."""
         return await _modify_async(
-            lambda: self.get_product(product, **_fresh(options)),
+            lambda: self.get_product(product, details=True, **_fresh(options)),
             change,
             lambda current, patch: self.update_product(current["id"], patch, if_match=etag_of(current), **options),
         )
@@ -88,7 +89,7 @@ class AsyncStanchion(AsyncOperations):
     async def modify_variant(self, id: str, change: AsyncChange[VariantItem, VariantPatch], **options: Unpack[RequestOptions]) -> Variant:
         """Like `modify_product`, for one variant. Edits of the product or its other variants are no conflict."""
         return await _modify_async(
-            lambda: self.get_variant(id, **_fresh(options)),
+            lambda: self.get_variant(id, details=True, **_fresh(options)),
             change,
             lambda current, patch: self.update_variant(id, patch, if_match=etag_of(current), **options),
         )
