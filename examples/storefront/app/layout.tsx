@@ -1,8 +1,10 @@
 import type { Metadata } from "next";
 import Form from "next/form";
-import Link from "next/link";
+import { CountrySwitch } from "@/components/country-switch";
+import { Link } from "@/components/link";
 import { readCart } from "@/lib/cart";
 import { getMenu } from "@/lib/catalog";
+import { localPath } from "@/lib/market";
 import { categoryPath, LOCALE, MENU_SIZE, SHOP_NAME } from "@/lib/shop";
 import { shopUrl } from "@/lib/stanchion";
 import "./base.css";
@@ -37,9 +39,10 @@ export default async function Layout({ children }: LayoutProps<"/">) {
               </Link>
             ))}
           </nav>
-          <Form action="/search" role="search">
+          <Form action={await localPath("/search")} role="search">
             <input type="search" name="q" placeholder="Search products" aria-label="Search products" maxLength={100} />
           </Form>
+          <CountrySwitch />
           <Link className="cart-link" href="/cart">
             Cart <span>{count}</span>
           </Link>

@@ -1,6 +1,6 @@
-import Link from "next/link";
 import { connection } from "next/server";
 import type { Category } from "stanchion-client";
+import { Link } from "@/components/link";
 import { Photo } from "@/components/photo";
 import { Shelf } from "@/components/product-grid";
 import { getMenu, search } from "@/lib/catalog";

@@ -1,12 +1,15 @@
-import Link from "next/link";
 import type { CategoryLink } from "stanchion-client";
+import { localPath } from "@/lib/market";
 import { categoryPath } from "@/lib/shop";
 import { shopUrl } from "@/lib/stanchion";
 import { JsonLd } from "./json-ld";
+import { Link } from "./link";
 
-export function Breadcrumbs({ categories }: { categories: CategoryLink[] }) {
+export async function Breadcrumbs({ categories }: { categories: CategoryLink[] }) {
   const links = [{ name: "Shop", path: "/" }, ...categories.map(({ name, slug }) => ({ name, path: categoryPath(slug) }))];
-  const itemListElement = links.map(({ name, path }, index) => ({ "@type": "ListItem", position: index + 1, name, item: shopUrl(path) }));
+  const itemListElement = await Promise.all(
+    links.map(async ({ name, path }, index) => ({ "@type": "ListItem", position: index + 1, name, item: shopUrl(await localPath(path)) })),
+  );
   return (
     <nav className="breadcrumbs" aria-label="Breadcrumbs">
       {links.map(({ name, path }) => (

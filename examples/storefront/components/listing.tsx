@@ -1,22 +1,23 @@
-import Link from "next/link";
 import { redirect } from "next/navigation";
 import type { ComponentProps } from "react";
 import type { Facet } from "stanchion-client";
-import { getShop, search } from "@/lib/catalog";
+import { getCurrency, search } from "@/lib/catalog";
 import { type Filters, MAX_PAGE, PAGE_SIZE, SORTS } from "@/lib/filters";
+import { localPath } from "@/lib/market";
 import { LOCALE } from "@/lib/shop";
+import { Link } from "./link";
 import { ProductGrid, Shelf } from "./product-grid";
 import { RangeFilter } from "./range-filter";
 
 /** The products of a category or a search. One request returns them with their total and their facets. */
 export async function Listing({ filters, category }: { filters: Filters; category?: string }) {
   const { page } = filters;
-  const { currency, decimals } = await getShop();
-  const query = filters.toQuery(decimals ?? 0);
+  const currency = await getCurrency();
+  const query = filters.toQuery(currency.decimals);
   const results = await search({ ...query, category: category ? [category] : [] });
   const pages = Math.min(Math.ceil(results.total / PAGE_SIZE), MAX_PAGE);
   // The list may have shrunk since the link was made.
-  if (pages > 0 && page > pages) redirect(filters.with("page", [`${pages}`]));
+  if (pages > 0 && page > pages) redirect(await localPath(filters.with("page", [`${pages}`])));
   return (
     <div className="listing">
       <nav className="filters" aria-label="Filters">
@@ -28,7 +29,7 @@ export async function Listing({ filters, category }: { filters: Filters; categor
         </Choice>
         {results.price_range && (
           <details open>
-            <summary>Price ({currency})</summary>
+            <summary>Price ({currency.code})</summary>
             <RangeFilter name="price" filters={filters} min={results.price_range.min_decimal} max={results.price_range.max_decimal} />
           </details>
         )}

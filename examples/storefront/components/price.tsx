@@ -1,13 +1,13 @@
 import type { Variant } from "stanchion-client";
-import { getShop } from "@/lib/catalog";
+import { type Currency, getCurrency } from "@/lib/catalog";
 import type { Session } from "@/lib/payment-provider";
 import { LOCALE } from "@/lib/shop";
 
 /** Shows an amount in minor units. The number of decimals comes from Stanchion, because `Intl` assumes another for some currencies. */
-export async function Money({ amount }: { amount: number }) {
-  const { currency, decimals } = await getShop();
-  if (!currency || decimals == null) return null;
-  const format = new Intl.NumberFormat(LOCALE, { style: "currency", currency, minimumFractionDigits: decimals });
+export async function Money({ amount, currency }: { amount: number; currency?: Currency }) {
+  const { code, decimals } = currency ?? (await getCurrency());
+  if (!code) return null;
+  const format = new Intl.NumberFormat(LOCALE, { style: "currency", currency: code, minimumFractionDigits: decimals });
   return <span className="money">{format.format(amount / 10 ** decimals)}</span>;
 }
 
@@ -34,25 +34,26 @@ export function Price({ variant }: { variant: Variant }) {
   );
 }
 
-export function Total({ lines }: Pick<Session, "lines">) {
+export function Total({ lines, currency }: Pick<Session, "lines" | "currency">) {
   return (
     <p className="row total">
-      Total <Money amount={lines.reduce((sum, line) => sum + line.amount, 0)} />
+      Total <Money amount={lines.reduce((sum, line) => sum + line.amount, 0)} currency={currency} />
     </p>
   );
 }
 
-export function Receipt({ lines }: Pick<Session, "lines">) {
+/** A payment keeps its own currency, even if its page is opened in another country. */
+export function Receipt({ lines, currency }: Pick<Session, "lines" | "currency">) {
   return (
     <>
       <ul>
         {lines.map((line) => (
           <li key={line.sku} className="row">
-            {line.quantity} × {line.name} <Money amount={line.amount} />
+            {line.quantity} × {line.name} <Money amount={line.amount} currency={currency} />
           </li>
         ))}
       </ul>
-      <Total lines={lines} />
+      <Total lines={lines} currency={currency} />
     </>
   );
 }

@@ -1,6 +1,6 @@
-import Link from "next/link";
 import type { SearchItem } from "stanchion-client";
 import { productPath } from "@/lib/shop";
+import { Link } from "./link";
 import { Photo } from "./photo";
 import { Money, Price, reducedFrom } from "./price";
 

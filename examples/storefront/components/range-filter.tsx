@@ -1,12 +1,13 @@
 import Form from "next/form";
 import { BOUNDS, type Filters, numberPattern } from "@/lib/filters";
+import { localPath } from "@/lib/market";
 
 type Props = { name: string; filters: Filters; min?: number | string | null; max?: number | string | null };
 
 /** Limits the price or a numeric attribute. `min` and `max` are the lowest and highest value on offer. */
-export function RangeFilter({ name, filters, ...offered }: Props) {
+export async function RangeFilter({ name, filters, ...offered }: Props) {
   return (
-    <Form className="range" action={filters.path} prefetch={false} scroll={false}>
+    <Form className="range" action={await localPath(filters.path)} prefetch={false} scroll={false}>
       {filters.besidesRange(name).map(([parameter, value], index) => (
         <input key={index} type="hidden" name={parameter} value={value} />
       ))}

@@ -1,6 +1,7 @@
 // The cart lives in a cookie. Shoppers can edit it, so it has no prices, and is validated whenever it is read.
 import { cookies } from "next/headers";
 import type { Line } from "stanchion-client";
+import { getMarket } from "./market";
 import { getSession } from "./payment-provider";
 import { shopUrl, stanchion } from "./stanchion";
 
@@ -50,11 +51,12 @@ export async function saveCart(lines: Line[], sessionId?: string) {
   (await cookies()).set("cart", JSON.stringify(cart), { httpOnly: true, sameSite: "lax", secure, maxAge: 30 * 24 * 3600 });
 }
 
-/** Adds current prices, which never come from a cache. A line that is no longer for sale has no `offer`. */
+/** Adds the current prices in the shopper's country, which never come from a cache. A line that is not for sale there has no `offer`. */
 export async function priceLines(lines: Line[]) {
   const { items } = await stanchion.getAvailability({
     sku: lines.map((line) => line.sku),
     quantity: lines.map((line) => line.quantity),
+    market: await getMarket(),
     details: true,
   });
   return lines.map(({ sku, quantity }) => {

@@ -2,7 +2,11 @@
 import { notFound } from "next/navigation";
 import { cache } from "react";
 import { ProblemError, type RequestOptions } from "stanchion-client";
+import { getMarket } from "./market";
+import { isCountry } from "./shop";
 import { stanchion } from "./stanchion";
+
+export type Currency = { code: string; decimals: number };
 
 export const tags = {
   all: "catalog",
@@ -36,15 +40,32 @@ function showNotFound(error: unknown): never {
   throw error;
 }
 
-export const getShop = cache(() => cached([tags.lists], (options) => stanchion.getShop(options)));
+/** The shop's API key lacks `markets:read`, so it gets only the public markets. */
+export const getCountries = cache(async () => {
+  const { items } = await cached([], (options) => stanchion.listMarkets(options));
+  return items.filter((market) => isCountry(market.key));
+});
+
+/** Returns the currency of the shopper's prices. */
+export const getCurrency = cache(async (): Promise<Currency> => {
+  const market = await getMarket();
+  const { currency, decimals } = market
+    ? ((await getCountries()).find(({ key }) => key === market) ?? notFound())
+    : await cached([tags.lists], (options) => stanchion.getShop(options));
+  // A shop has no currency until it has a product.
+  return { code: currency ?? "", decimals: decimals ?? 0 };
+});
+
 export const getCategories = cache(async () => (await cached([tags.lists], (options) => stanchion.listCategories(options))).items);
 
-export const getProduct = cache((slug: string) =>
-  cached([tags.product(slug), tags.stock], (options) => stanchion.getProduct(slug, options)).catch(showNotFound),
-);
+export const getProduct = cache(async (slug: string) => {
+  const market = await getMarket();
+  return cached([tags.product(slug), tags.stock], (options) => stanchion.getProduct(slug, { ...options, market })).catch(showNotFound);
+});
 
-export function getRelated(id: string) {
-  return cached([tags.lists, tags.stock], (options) => stanchion.listRelatedProducts(id, { ...options, limit: 4, maxRetries: 0 }));
+export async function getRelated(id: string) {
+  const market = await getMarket();
+  return cached([tags.lists, tags.stock], (options) => stanchion.listRelatedProducts(id, { ...options, market, limit: 4, maxRetries: 0 }));
 }
 
 /** The date is not cached, because no event reports that it has passed. */
@@ -66,8 +87,9 @@ export async function getMenu(parent: string | null = null) {
 export type SearchQuery = NonNullable<Parameters<typeof stanchion.searchProducts>[0]>;
 
 /** Texts, facet values and ranges are not cached. Visitors can invent any number, and Stanchion counts the texts that find nothing. */
-export function search(query: SearchQuery) {
-  const read = (options?: RequestOptions) => stanchion.searchProducts({ ...query, ...options });
+export async function search(query: SearchQuery) {
+  const market = await getMarket();
+  const read = (options?: RequestOptions) => stanchion.searchProducts({ ...query, ...options, market });
   const inputs = [query.q, query.attribute, query.attribute_min, query.attribute_max, query.price_min, query.price_max].flat();
   const results = inputs.some((input) => input !== undefined) ? read() : cached([tags.lists, tags.stock], read);
   return results.catch(showNotFound);

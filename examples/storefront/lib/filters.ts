@@ -82,7 +82,7 @@ export class Filters {
     return this.params.get("q")?.trim().slice(0, 100) || undefined;
   }
 
-  /** Takes the number of decimals in the shop's currency, because the API expects prices in minor units. */
+  /** Takes the number of decimals in the shopper's currency, because the API expects prices in minor units. */
   toQuery(decimals: number): SearchQuery {
     const toMinor = (price?: string) => (price ? Math.round(Number(price) * 10 ** decimals) : undefined);
     const attributes = (bound: Bound) =>

@@ -1,6 +1,7 @@
 // A stand-in for a provider such as Stripe, Adyen or Mollie. It moves no money, and keeps its sessions in memory.
 // Replace this file with your provider's SDK, and delete `app/pay`.
 import { Webhook } from "standardwebhooks";
+import type { Currency } from "./catalog";
 import { setting, shopUrl } from "./stanchion";
 
 const MAX_SESSIONS = 10_000;
@@ -11,8 +12,9 @@ export interface Session {
   status: "open" | "paid" | "expired" | "refunded";
   idempotencyKey: string;
   expiresAt: number;
+  currency: Currency;
   lines: { sku: string; quantity: number; name: string; amount: number }[];
-  metadata: { reservationId: string; etag: string };
+  metadata: { reservationId: string; etag: string; market?: string };
 }
 
 // Next.js loads a module once for pages and once for route handlers, and both need the same sessions.

@@ -4,6 +4,8 @@
 import { redirect } from "next/navigation";
 import { etagOf, InsufficientStockError, type Line } from "stanchion-client";
 import { fitsInCookie, isValidLine, MAX_QUANTITY, priceLines, readCart, saveCart } from "@/lib/cart";
+import { getCurrency } from "@/lib/catalog";
+import { getMarket, localPath } from "@/lib/market";
 import { closeSession, createSession } from "@/lib/payment-provider";
 import { stanchion } from "@/lib/stanchion";
 
@@ -26,7 +28,7 @@ export async function addToCart(_previous: unknown, form: FormData) {
   const line = lines.find((line) => line.sku === sku);
   if (line) line.quantity += 1;
   else lines.push({ sku, quantity: 1 });
-  return (await replaceLines(lines)) ?? redirect("/cart");
+  return (await replaceLines(lines)) ?? redirect(await localPath("/cart"));
 }
 
 export async function setQuantity(_previous: unknown, form: FormData) {
@@ -38,10 +40,16 @@ export async function setQuantity(_previous: unknown, form: FormData) {
 
 export async function checkOut() {
   const cart = await readCart();
-  if (cart.openSession) redirect(`/pay/${cart.openSession.id}`);
-  if (cart.lines.length === 0) redirect("/cart");
+  const market = await getMarket();
+  const currency = await getCurrency();
+  if (cart.openSession) {
+    if (cart.openSession.metadata.market === market) redirect(await localPath(`/pay/${cart.openSession.id}`));
+    // The shopper has switched countries, so that session has the wrong prices.
+    await closeSession(cart.openSession.id, "expired");
+  }
+  if (cart.lines.length === 0) redirect(await localPath("/cart"));
   const lines = await priceLines(cart.lines);
-  if (lines.some((line) => !line.offer)) return refuse(cart.lines, "Please remove the items that are no longer for sale.");
+  if (lines.some((line) => !line.offer)) return refuse(cart.lines, "Please remove the items that are not available.");
 
   let reservation;
   try {
@@ -61,11 +69,12 @@ export async function checkOut() {
   const session = createSession({
     idempotencyKey: reservation.id,
     expiresAt: Date.parse(reservation.expires_at) - WEBHOOK_MARGIN_MS,
+    currency,
     lines: lines.map(({ sku, quantity, name, amount }) => ({ sku, quantity, name, amount })),
-    metadata: { reservationId: reservation.id, etag: etagOf(reservation) },
+    metadata: { reservationId: reservation.id, etag: etagOf(reservation), market },
   });
   await saveCart(cart.lines, session.id);
-  redirect(`/pay/${session.id}`);
+  redirect(await localPath(`/pay/${session.id}`));
 }
 
 /** Stanchion repeats a refusal for the same idempotency key, even after a delivery. Saving the cart gives the next attempt a new one. */

@@ -1,14 +1,16 @@
-import Link from "next/link";
 import { ActionForm } from "@/components/action-form";
+import { Link } from "@/components/link";
 import { Photo } from "@/components/photo";
 import { Money, Total } from "@/components/price";
 import { MAX_QUANTITY, priceLines, readCart } from "@/lib/cart";
+import { getCurrency } from "@/lib/catalog";
 import { productPath } from "@/lib/shop";
 import { checkOut, setQuantity } from "./actions";
 
 export const metadata = { title: "Your cart" };
 
 export default async function CartPage() {
+  const currency = await getCurrency();
   const cart = await readCart();
   if (cart.lines.length === 0) {
     return (
@@ -33,7 +35,7 @@ export default async function CartPage() {
                 {offer ? (
                   <Link href={productPath(offer.product.slug, sku)}>{name}</Link>
                 ) : (
-                  <p className="error">{name} is no longer for sale.</p>
+                  <p className="error">{name} is not available.</p>
                 )}
                 {/* During a checkout, the missing units are those that we hold for this shopper. */}
                 {offer && !offer.can_order && !cart.openSession && <p className="error">Not enough in stock</p>}
@@ -56,7 +58,7 @@ export default async function CartPage() {
           ))}
         </ul>
         <ActionForm action={checkOut} className="panel">
-          <Total lines={lines} />
+          <Total lines={lines} currency={currency} />
           <p className="muted">We hold your items while you pay.</p>
           <button className="button">{cart.openSession ? "Continue to payment" : "Check out"}</button>
         </ActionForm>

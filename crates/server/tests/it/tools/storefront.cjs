@@ -359,6 +359,53 @@ async function followScheduledSale(shopper) {
   await shopper.finds("/categories/deals", "h1, .card .name", "Deals");
 }
 
+async function shopAbroad() {
+  const shopper = await Shopper.arrive();
+  const switchTo = async (name) => {
+    await shopper.page.locator(".countries summary").click();
+    await shopper.follow(name);
+    await shopper.sees(".countries summary", name);
+  };
+  const japan = await admin.putMarket("jp", { currency: "JPY", status: "public", rate: "160", follows_sales: true });
+  await admin.putMarket("us", { currency: "USD", status: "public" });
+  await admin.putMarket("ch", { currency: "CHF", status: "private", rate: "0.5", follows_sales: false });
+  await admin.modifyProduct("desk", () => ({ variants: [{ sku: "DESK", markets: { us: { regular_price: 3500 } } }] }));
+  await admin.adjustStock("DESK", { delta: 1 });
+  await eventsDelivered();
+  await shopper.finds("/", ".countries a", "International", "Japan (JPY)", "United States (USD)");
+  await shopper.finds("/us/search", ".card .name, .card .price", "Desk", "$35.00");
+  for (const url of ["/ch", "/ch/products/desk", "/ch/cart", "/us/products/side-table"]) {
+    assert.equal((await fetch(shopUrl + url)).status, 404, url);
+  }
+  assert.match(await (await fetch(`${shopUrl}/products/desk`, { headers: { "x-market": "us" } })).text(), /€20\.00/);
+  assert.equal((await fetch(`${shopUrl}/jp/categories/kitchen`)).url, `${shopUrl}/jp/categories/cooking`);
+
+  await switchTo("Japan");
+  await shopper.follow("Tables");
+  await shopper.page.getByRole("textbox", { name: "price from" }).fill("3199");
+  await shopper.press("Apply the price range");
+  await shopper.sees(".card .price", "¥3,200");
+  await shopper.follow("Desk");
+  await shopper.sees(".offer .price", "¥3,200");
+  await shopper.sees("a:not([href^='/jp'], [href^='#'], .countries a)");
+  await shopper.audit();
+  await admin.putMarket("jp", { rate: "170" }, { ifMatch: etagOf(japan) });
+  await shopper.finds("/jp/products/desk", ".offer .price", "¥3,400");
+  await shopper.press("Add to cart");
+  const inYen = await shopper.checkOut();
+  await shopper.sees(".total", "Total ¥3,400");
+
+  // The shopper changes countries in the middle of the payment for the last desk.
+  await switchTo("United States");
+  await shopper.follow("Cart");
+  await shopper.press("Continue to payment");
+  await shopper.sees("h1, .total", "Payment", "Total $35.00");
+  assert.equal(await stateOf(inYen), "expired");
+  await shopper.press("Pay now");
+  await shopper.sees("h1, .countries summary", "United States", "Thank you for your order");
+  await shopper.finds(`/jp/orders/${path.basename(shopper.page.url())}`, ".total", "Total $35.00");
+}
+
 // Connecting again revokes the running shop's API key. From then on, a page loads only for as long as its data is cached.
 async function connectAgain() {
   const status = async () => (await fetch(`${shopUrl}/products/harbor-mug`)).status;
@@ -404,6 +451,7 @@ async function main() {
     showRestockDate,
     filterByRanges,
     followScheduledSale,
+    shopAbroad,
     connectAgain,
   ];
   for (const step of steps) {

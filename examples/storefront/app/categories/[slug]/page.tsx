@@ -1,10 +1,11 @@
 import type { Metadata } from "next";
-import Link from "next/link";
 import { permanentRedirect } from "next/navigation";
 import { Breadcrumbs } from "@/components/breadcrumbs";
+import { Link } from "@/components/link";
 import { Listing } from "@/components/listing";
 import { getCategory, getMenu } from "@/lib/catalog";
 import { Filters } from "@/lib/filters";
+import { localPath } from "@/lib/market";
 import { categoryPath } from "@/lib/shop";
 
 type Props = PageProps<"/categories/[slug]">;
@@ -19,7 +20,7 @@ export default async function CategoryPage({ params, searchParams }: Props) {
   const slug = decodeURIComponent((await params).slug);
   const category = await getCategory(slug);
   const filters = new Filters(categoryPath(category.slug), await searchParams);
-  if (category.slug !== slug) permanentRedirect(filters.url);
+  if (category.slug !== slug) permanentRedirect(await localPath(filters.url));
   const children = await getMenu(category.key);
   return (
     <>

@@ -1,7 +1,8 @@
 // The page to which the shopper returns. It only shows the outcome, because the payment's webhook confirms the order.
-import Link from "next/link";
 import { notFound, redirect } from "next/navigation";
+import { Link } from "@/components/link";
 import { Receipt } from "@/components/price";
+import { localPath } from "@/lib/market";
 import { getSession } from "@/lib/payment-provider";
 import { stanchion } from "@/lib/stanchion";
 import { Refresh } from "./refresh";
@@ -10,8 +11,8 @@ export const metadata = { title: "Your order" };
 
 export default async function OrderPage({ params }: PageProps<"/orders/[id]">) {
   const session = getSession((await params).id) ?? notFound();
-  if (session.status === "open") redirect(`/pay/${session.id}`);
-  if (session.status === "expired") redirect("/cart");
+  if (session.status === "open") redirect(await localPath(`/pay/${session.id}`));
+  if (session.status === "expired") redirect(await localPath("/cart"));
   // Someone who has just paid must not be told to try again. If Stanchion is down, the page keeps asking.
   const order = await stanchion.getReservation(session.metadata.reservationId, { maxRetries: 0 }).catch(console.error);
 
@@ -26,7 +27,7 @@ export default async function OrderPage({ params }: PageProps<"/orders/[id]">) {
       {session.status === "refunded" && <p>Sorry, an item became unavailable while you were paying.</p>}
       {session.status === "paid" && !order?.confirmed_at && <Refresh />}
       <p className="muted">Order {session.metadata.reservationId}</p>
-      <Receipt lines={session.lines} />
+      <Receipt lines={session.lines} currency={session.currency} />
       <Link className="button" href="/">
         Continue shopping
       </Link>

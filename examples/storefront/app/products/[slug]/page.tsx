@@ -8,6 +8,7 @@ import { Photo } from "@/components/photo";
 import { Price } from "@/components/price";
 import { Shelf } from "@/components/product-grid";
 import { getProduct, getRelated, getRestockDate } from "@/lib/catalog";
+import { localPath } from "@/lib/market";
 import { LOCALE, productPath, TIME_ZONE } from "@/lib/shop";
 import { mediaUrl } from "@/lib/stanchion";
 import { structuredData } from "./structured-data";
@@ -23,7 +24,7 @@ export async function generateMetadata({ params }: Props): Promise<Metadata> {
   return {
     title: product.seo_title ?? product.name,
     description: product.seo_description ?? product.description,
-    alternates: { canonical: productPath(product.slug) },
+    alternates: { canonical: await localPath(productPath(product.slug)) },
     openGraph: { images: product.images.flatMap(({ url }) => (url ? mediaUrl(url) : [])) },
   };
 }
@@ -33,7 +34,7 @@ export default async function ProductPage({ params, searchParams }: Props) {
   const slug = decodeURIComponent((await params).slug);
   const sku = (await searchParams).sku?.toString();
   const product = await getProduct(slug);
-  if (product.slug !== slug) permanentRedirect(productPath(product.slug, sku));
+  if (product.slug !== slug) permanentRedirect(await localPath(productPath(product.slug, sku)));
   const variant = selectVariant(product, sku);
   const [cover, ...images] = imagesOf(product, variant);
   const details = Object.entries({ ...product.attributes, ...variant.attributes, SKU: variant.sku });
@@ -43,7 +44,7 @@ export default async function ProductPage({ params, searchParams }: Props) {
 
   return (
     <>
-      <JsonLd data={structuredData(product)} />
+      <JsonLd data={await structuredData(product)} />
       <Breadcrumbs categories={product.breadcrumbs} />
       <div className="product">
         <div className="gallery">

@@ -1,7 +1,7 @@
 // The selected variant is part of the URL, so it can be shared and indexed, and choosing one needs no JavaScript.
-import Link from "next/link";
 import { notFound } from "next/navigation";
 import type { PageVariant, ProductOption, ProductPage } from "stanchion-client";
+import { Link } from "@/components/link";
 import { productPath } from "@/lib/shop";
 
 const isAvailable = (variant: PageVariant) => variant.availability !== "sold_out";
