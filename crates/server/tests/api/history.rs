@@ -13,9 +13,9 @@ use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, FromWorld, Pending as _, World, each, id_of, merged, product};
 
-struct Shop {
-    world: World,
-    key: String,
+pub(crate) struct Shop {
+    pub(crate) world: World,
+    pub(crate) key: String,
 }
 
 impl FromWorld for Shop {
@@ -26,19 +26,19 @@ impl FromWorld for Shop {
 }
 
 impl Shop {
-    fn request(&self, method: Method, path: &str) -> RequestBuilder {
+    pub(crate) fn request(&self, method: Method, path: &str) -> RequestBuilder {
         self.world.overwrite(method, path).bearer_auth(&self.key)
     }
 
-    fn post(&self, path: &str, body: &Value) -> RequestBuilder {
+    pub(crate) fn post(&self, path: &str, body: &Value) -> RequestBuilder {
         self.request(Method::POST, path).json(body)
     }
 
-    async fn get(&self, path: &str) -> Value {
+    pub(crate) async fn get(&self, path: &str) -> Value {
         self.request(Method::GET, path).fetch().ok().await
     }
 
-    async fn patch(&self, path: &str, body: Value) {
+    pub(crate) async fn patch(&self, path: &str, body: Value) {
         self.request(Method::PATCH, path)
             .json(&body)
             .fetch()
@@ -47,33 +47,33 @@ impl Shop {
     }
 
     /// Creates a product for 49.99 whose slug is its SKU, and returns its id.
-    async fn create(&self, sku: &str, fields: Value) -> Value {
+    pub(crate) async fn create(&self, sku: &str, fields: Value) -> Value {
         let mut body = merged(product(sku, "active"), &fields);
         body["slug"] = json!(sku);
         self.post("/v1/products", &body).fetch().created().await["id"].clone()
     }
 
-    async fn import(&self, file: &str) {
+    pub(crate) async fn import(&self, file: &str) {
         let request = self.request(Method::POST, "/v1/catalog/import?currency=EUR");
         let report = request.body(file.to_owned()).read_text().await;
         assert!(report.contains(r#""failed":0"#), "{report}");
     }
 
     /// Lists a value of each variant, by SKU.
-    async fn variants(&self, pointer: &str) -> Value {
+    pub(crate) async fn variants(&self, pointer: &str) -> Value {
         each(&self.get("/v1/variants?limit=200").await["items"], pointer)
     }
 
-    async fn last_action(&self) -> Value {
+    pub(crate) async fn last_action(&self) -> Value {
         self.get("/v1/actions").await["items"][0].clone()
     }
 
-    async fn finish(&self) {
+    pub(crate) async fn finish(&self) {
         while self.world.products.continue_actions().await.unwrap() {}
     }
 
     /// Runs an action to its end, and returns it with its `skips`.
-    async fn run(&self, body: Value) -> Value {
+    pub(crate) async fn run(&self, body: Value) -> Value {
         let started = self
             .post("/v1/actions", &body)
             .fetch()
@@ -87,21 +87,21 @@ impl Shop {
         action
     }
 
-    async fn preview(&self, body: &Value) -> Value {
+    pub(crate) async fn preview(&self, body: &Value) -> Value {
         self.post("/v1/actions/preview", body).fetch().ok().await
     }
 
     /// Runs a statement like another application.
-    async fn execute(&self, sql: &'static str) {
+    pub(crate) async fn execute(&self, sql: &'static str) {
         let query = Query::new("test", sql);
         query.execute(&self.world.store).await.expect(sql);
     }
 
-    async fn undo(&self, action: &Value) -> Value {
+    pub(crate) async fn undo(&self, action: &Value) -> Value {
         self.run(undoing(action)).await
     }
 }
 
-fn undoing(action: &Value) -> Value {
+pub(crate) fn undoing(action: &Value) -> Value {
     json!({"operation": {"type": "undo", "action_id": action["id"]}})
 }

@@ -1,5 +1,6 @@
 //! Prices for each market.
 
+mod bulk;
 mod caching;
 mod editing;
 mod pages;
@@ -7,6 +8,7 @@ mod past_prices;
 mod privacy;
 mod search;
 mod settings;
+mod sheets;
 
 use reqwest::Method;
 use serde_json::Value;
