@@ -178,6 +178,7 @@ class Operations(Transport):
         quantity: list[int] | Set[int] | None = None,
         details: bool | None = None,
         location: str | None = None,
+        market: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.OfferList:
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
@@ -193,7 +194,7 @@ class Operations(Transport):
                     "/v1/availability",
                     "safe",
                     "json",
-                    query={"sku": sku, "quantity": quantity, "details": details, "location": location},
+                    query={"sku": sku, "quantity": quantity, "details": details, "location": location, "market": market},
                 ),
                 options,
             ),
@@ -212,7 +213,7 @@ class Operations(Transport):
         The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields.
         If the database fails during the export or a product is unreadable, the connection is closed, so that the client can detect
         an incomplete export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`,
-        `cost` and sales that are not in effect.
+        `cost`, `markets` and sales that are not in effect.
 
         With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its
         columns. Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new
@@ -804,6 +805,37 @@ class Operations(Transport):
         deleted."""
         return cast("None", self._send(Route("DELETE", f"/v1/locations/{segment(code)}", "never", "json"), options))
 
+    def list_markets(self, **options: Unpack[RequestOptions]) -> types.MarketList:
+        """List markets (`GET /v1/markets`).
+
+        Everyone gets the public markets. Private ones need `markets:read`, and drafts `catalog:write`. Editors always get the
+        current list. For other callers it is cached like a product page, and so stays available during a database outage."""
+        return cast("types.MarketList", self._send(Route("GET", "/v1/markets", "safe", "json"), options))
+
+    def get_market(self, key: str, **options: Unpack[RequestOptions]) -> types.Market:
+        """Get a market (`GET /v1/markets/{key}`)."""
+        return cast("types.Market", self._send(Route("GET", f"/v1/markets/{segment(key)}", "safe", "json"), options))
+
+    def put_market(
+        self,
+        key: str,
+        body: types.MarketInput | types.Market,
+        *,
+        force: bool | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.Market:
+        """Create or update a market (`PUT /v1/markets/{key}`).
+
+        Changing a market requires `If-Match`, and cannot be undone. It sends `market.updated`, and changes no product's version. A
+        market cannot be deleted; make it a `draft` instead."""
+        return cast(
+            "types.Market",
+            self._send(
+                Route("PUT", f"/v1/markets/{segment(key)}", "never", "json", body=body, query={"force": force}, if_match=if_match), options
+            ),
+        )
+
     def list_mitigation_history(
         self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.GuardChangePage:
@@ -1013,7 +1045,9 @@ class Operations(Transport):
             "types.Product", self._send(Route("POST", "/v1/products", "keyed", "json", body=body, idempotency_key=idempotency_key), options)
         )
 
-    def get_product(self, product: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.ProductPage:
+    def get_product(
+        self, product: str, *, details: bool | None = None, market: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.ProductPage:
         """Get a product (`GET /v1/products/{product}`).
 
         The response has everything for a product page: variants, options, images, availability and breadcrumbs. Only callers with
@@ -1024,7 +1058,9 @@ class Operations(Transport):
         committed. While the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`."""
         return cast(
             "types.ProductPage",
-            self._send(Route("GET", f"/v1/products/{segment(product)}", "safe", "json", query={"details": details}), options),
+            self._send(
+                Route("GET", f"/v1/products/{segment(product)}", "safe", "json", query={"details": details, "market": market}), options
+            ),
         )
 
     def put_product(
@@ -1130,14 +1166,18 @@ class Operations(Transport):
             ),
         )
 
-    def list_related_products(self, product: str, *, limit: int | None = None, **options: Unpack[RequestOptions]) -> types.RelatedProducts:
+    def list_related_products(
+        self, product: str, *, limit: int | None = None, market: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.RelatedProducts:
         """List related products (`GET /v1/products/{product}/related`).
 
         The list is empty if the product has no category, and while the search is unavailable, because a product page is useful
         without it."""
         return cast(
             "types.RelatedProducts",
-            self._send(Route("GET", f"/v1/products/{segment(product)}/related", "safe", "json", query={"limit": limit}), options),
+            self._send(
+                Route("GET", f"/v1/products/{segment(product)}/related", "safe", "json", query={"limit": limit, "market": market}), options
+            ),
         )
 
     def count_product_view(self, product: str, **options: Unpack[RequestOptions]) -> None:
@@ -1504,6 +1544,7 @@ class Operations(Transport):
         attribute_min: list[str] | Set[str] | None = None,
         attribute_max: list[str] | Set[str] | None = None,
         rule: str | None = None,
+        market: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.SearchPage:
         """Search the catalog (`GET /v1/search`).
@@ -1541,6 +1582,7 @@ class Operations(Transport):
                         "attribute_min": attribute_min,
                         "attribute_max": attribute_max,
                         "rule": rule,
+                        "market": market,
                     },
                 ),
                 options,
@@ -1569,6 +1611,7 @@ class Operations(Transport):
         attribute_min: list[str] | Set[str] | None = None,
         attribute_max: list[str] | Set[str] | None = None,
         rule: str | None = None,
+        market: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> Iterator[types.SearchItem]:
         """Iterate over the items of all pages of `search_products`."""
@@ -1593,6 +1636,7 @@ class Operations(Transport):
                 attribute_min=attribute_min,
                 attribute_max=attribute_max,
                 rule=rule,
+                market=market,
                 **options,
             )
             yield from page["items"]
@@ -1652,7 +1696,7 @@ class Operations(Transport):
     def put_shop(self, body: types.ShopInput, **options: Unpack[RequestOptions]) -> types.Shop:
         """Set the shop's currency (`PUT /v1/shop`).
 
-        All prices have this currency, so it cannot change while a product exists."""
+        Prices and the markets' rates depend on this currency, so it cannot change while a product or a market exists."""
         return cast("types.Shop", self._send(Route("PUT", "/v1/shop", "never", "json", body=body), options))
 
     def list_sources(self, **options: Unpack[RequestOptions]) -> types.SourceList:
@@ -1878,6 +1922,7 @@ class Operations(Transport):
         barcode: list[str] | Set[str] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
+        details: bool | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.VariantList:
         """List variants (`GET /v1/variants`).
@@ -1887,7 +1932,13 @@ class Operations(Transport):
         return cast(
             "types.VariantList",
             self._send(
-                Route("GET", "/v1/variants", "safe", "json", query={"sku": sku, "barcode": barcode, "limit": limit, "cursor": cursor}),
+                Route(
+                    "GET",
+                    "/v1/variants",
+                    "safe",
+                    "json",
+                    query={"sku": sku, "barcode": barcode, "limit": limit, "cursor": cursor, "details": details},
+                ),
                 options,
             ),
         )
@@ -1899,31 +1950,45 @@ class Operations(Transport):
         barcode: list[str] | Set[str] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
+        details: bool | None = None,
         **options: Unpack[RequestOptions],
     ) -> Iterator[types.VariantItem]:
         """Iterate over the items of all pages of `list_variants`."""
         while True:
-            page = self.list_variants(sku=sku, barcode=barcode, limit=limit, cursor=cursor, **options)
+            page = self.list_variants(sku=sku, barcode=barcode, limit=limit, cursor=cursor, details=details, **options)
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
                 return
 
-    def get_variant(self, id: str, **options: Unpack[RequestOptions]) -> types.VariantItem:
+    def get_variant(self, id: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.VariantItem:
         """Get a variant (`GET /v1/variants/{id}`).
 
         Callers without `catalog:write` see only variants that are for sale, and no private fields. The response always comes from
         the database; a storefront should read the product, which is cached."""
-        return cast("types.VariantItem", self._send(Route("GET", f"/v1/variants/{segment(id)}", "safe", "json"), options))
+        return cast(
+            "types.VariantItem",
+            self._send(Route("GET", f"/v1/variants/{segment(id)}", "safe", "json", query={"details": details}), options),
+        )
 
     def put_variant(
-        self, id: str, body: types.VariantPatch | types.Variant, *, if_match: str, **options: Unpack[RequestOptions]
+        self,
+        id: str,
+        body: types.VariantPatch | types.Variant,
+        *,
+        details: bool | None = None,
+        if_match: str,
+        **options: Unpack[RequestOptions],
     ) -> types.Variant:
         """Save a variant that you have read (`PUT /v1/variants/{id}`).
 
         Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you
         have not changed. Each field that the body has is replaced as a whole, and the others stay as they are."""
         return cast(
-            "types.Variant", self._send(Route("PUT", f"/v1/variants/{segment(id)}", "never", "json", body=body, if_match=if_match), options)
+            "types.Variant",
+            self._send(
+                Route("PUT", f"/v1/variants/{segment(id)}", "never", "json", body=body, query={"details": details}, if_match=if_match),
+                options,
+            ),
         )
 
     def delete_variant(self, id: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
@@ -1933,7 +1998,9 @@ class Operations(Transport):
         be deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product."""
         return cast("None", self._send(Route("DELETE", f"/v1/variants/{segment(id)}", "never", "json", if_match=if_match), options))
 
-    def update_variant(self, id: str, body: types.VariantPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Variant:
+    def update_variant(
+        self, id: str, body: types.VariantPatch, *, details: bool | None = None, if_match: str, **options: Unpack[RequestOptions]
+    ) -> types.Variant:
         """Update a variant (`PATCH /v1/variants/{id}`).
 
         The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of
@@ -1942,25 +2009,32 @@ class Operations(Transport):
         `stock:write`."""
         return cast(
             "types.Variant",
-            self._send(Route("PATCH", f"/v1/variants/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
+            self._send(
+                Route("PATCH", f"/v1/variants/{segment(id)}", "never", "json", body=body, query={"details": details}, if_match=if_match),
+                options,
+            ),
         )
 
-    def list_price_changes(self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PriceHistory:
+    def list_price_changes(
+        self, id: str, *, market: str | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.PriceHistory:
         """List the changes of a variant's price (`GET /v1/variants/{id}/prices`).
 
         Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. It requires
         `catalog:write`, because it includes the prices from before the product was published."""
         return cast(
             "types.PriceHistory",
-            self._send(Route("GET", f"/v1/variants/{segment(id)}/prices", "safe", "json", query={"cursor": cursor}), options),
+            self._send(
+                Route("GET", f"/v1/variants/{segment(id)}/prices", "safe", "json", query={"market": market, "cursor": cursor}), options
+            ),
         )
 
     def iterate_price_changes(
-        self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]
+        self, id: str, *, market: str | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
     ) -> Iterator[types.PriceChange]:
         """Iterate over the items of all pages of `list_price_changes`."""
         while True:
-            page = self.list_price_changes(id, cursor=cursor, **options)
+            page = self.list_price_changes(id, market=market, cursor=cursor, **options)
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
                 return
@@ -2247,6 +2321,7 @@ class AsyncOperations(AsyncTransport):
         quantity: list[int] | Set[int] | None = None,
         details: bool | None = None,
         location: str | None = None,
+        market: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.OfferList:
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
@@ -2262,7 +2337,7 @@ class AsyncOperations(AsyncTransport):
                     "/v1/availability",
                     "safe",
                     "json",
-                    query={"sku": sku, "quantity": quantity, "details": details, "location": location},
+                    query={"sku": sku, "quantity": quantity, "details": details, "location": location, "market": market},
                 ),
                 options,
             ),
@@ -2281,7 +2356,7 @@ class AsyncOperations(AsyncTransport):
         The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields.
         If the database fails during the export or a product is unreadable, the connection is closed, so that the client can detect
         an incomplete export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`,
-        `cost` and sales that are not in effect.
+        `cost`, `markets` and sales that are not in effect.
 
         With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its
         columns. Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new
@@ -2893,6 +2968,37 @@ class AsyncOperations(AsyncTransport):
         deleted."""
         return cast("None", await self._send(Route("DELETE", f"/v1/locations/{segment(code)}", "never", "json"), options))
 
+    async def list_markets(self, **options: Unpack[RequestOptions]) -> types.MarketList:
+        """List markets (`GET /v1/markets`).
+
+        Everyone gets the public markets. Private ones need `markets:read`, and drafts `catalog:write`. Editors always get the
+        current list. For other callers it is cached like a product page, and so stays available during a database outage."""
+        return cast("types.MarketList", await self._send(Route("GET", "/v1/markets", "safe", "json"), options))
+
+    async def get_market(self, key: str, **options: Unpack[RequestOptions]) -> types.Market:
+        """Get a market (`GET /v1/markets/{key}`)."""
+        return cast("types.Market", await self._send(Route("GET", f"/v1/markets/{segment(key)}", "safe", "json"), options))
+
+    async def put_market(
+        self,
+        key: str,
+        body: types.MarketInput | types.Market,
+        *,
+        force: bool | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.Market:
+        """Create or update a market (`PUT /v1/markets/{key}`).
+
+        Changing a market requires `If-Match`, and cannot be undone. It sends `market.updated`, and changes no product's version. A
+        market cannot be deleted; make it a `draft` instead."""
+        return cast(
+            "types.Market",
+            await self._send(
+                Route("PUT", f"/v1/markets/{segment(key)}", "never", "json", body=body, query={"force": force}, if_match=if_match), options
+            ),
+        )
+
     async def list_mitigation_history(
         self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.GuardChangePage:
@@ -3113,7 +3219,9 @@ class AsyncOperations(AsyncTransport):
             await self._send(Route("POST", "/v1/products", "keyed", "json", body=body, idempotency_key=idempotency_key), options),
         )
 
-    async def get_product(self, product: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.ProductPage:
+    async def get_product(
+        self, product: str, *, details: bool | None = None, market: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.ProductPage:
         """Get a product (`GET /v1/products/{product}`).
 
         The response has everything for a product page: variants, options, images, availability and breadcrumbs. Only callers with
@@ -3124,7 +3232,9 @@ class AsyncOperations(AsyncTransport):
         committed. While the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`."""
         return cast(
             "types.ProductPage",
-            await self._send(Route("GET", f"/v1/products/{segment(product)}", "safe", "json", query={"details": details}), options),
+            await self._send(
+                Route("GET", f"/v1/products/{segment(product)}", "safe", "json", query={"details": details, "market": market}), options
+            ),
         )
 
     async def put_product(
@@ -3236,7 +3346,7 @@ class AsyncOperations(AsyncTransport):
         )
 
     async def list_related_products(
-        self, product: str, *, limit: int | None = None, **options: Unpack[RequestOptions]
+        self, product: str, *, limit: int | None = None, market: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.RelatedProducts:
         """List related products (`GET /v1/products/{product}/related`).
 
@@ -3244,7 +3354,9 @@ class AsyncOperations(AsyncTransport):
         without it."""
         return cast(
             "types.RelatedProducts",
-            await self._send(Route("GET", f"/v1/products/{segment(product)}/related", "safe", "json", query={"limit": limit}), options),
+            await self._send(
+                Route("GET", f"/v1/products/{segment(product)}/related", "safe", "json", query={"limit": limit, "market": market}), options
+            ),
         )
 
     async def count_product_view(self, product: str, **options: Unpack[RequestOptions]) -> None:
@@ -3616,6 +3728,7 @@ class AsyncOperations(AsyncTransport):
         attribute_min: list[str] | Set[str] | None = None,
         attribute_max: list[str] | Set[str] | None = None,
         rule: str | None = None,
+        market: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.SearchPage:
         """Search the catalog (`GET /v1/search`).
@@ -3653,6 +3766,7 @@ class AsyncOperations(AsyncTransport):
                         "attribute_min": attribute_min,
                         "attribute_max": attribute_max,
                         "rule": rule,
+                        "market": market,
                     },
                 ),
                 options,
@@ -3681,6 +3795,7 @@ class AsyncOperations(AsyncTransport):
         attribute_min: list[str] | Set[str] | None = None,
         attribute_max: list[str] | Set[str] | None = None,
         rule: str | None = None,
+        market: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> AsyncIterator[types.SearchItem]:
         """Iterate over the items of all pages of `search_products`."""
@@ -3705,6 +3820,7 @@ class AsyncOperations(AsyncTransport):
                 attribute_min=attribute_min,
                 attribute_max=attribute_max,
                 rule=rule,
+                market=market,
                 **options,
             )
             for item in page["items"]:
@@ -3765,7 +3881,7 @@ class AsyncOperations(AsyncTransport):
     async def put_shop(self, body: types.ShopInput, **options: Unpack[RequestOptions]) -> types.Shop:
         """Set the shop's currency (`PUT /v1/shop`).
 
-        All prices have this currency, so it cannot change while a product exists."""
+        Prices and the markets' rates depend on this currency, so it cannot change while a product or a market exists."""
         return cast("types.Shop", await self._send(Route("PUT", "/v1/shop", "never", "json", body=body), options))
 
     async def list_sources(self, **options: Unpack[RequestOptions]) -> types.SourceList:
@@ -3998,6 +4114,7 @@ class AsyncOperations(AsyncTransport):
         barcode: list[str] | Set[str] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
+        details: bool | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.VariantList:
         """List variants (`GET /v1/variants`).
@@ -4007,7 +4124,13 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.VariantList",
             await self._send(
-                Route("GET", "/v1/variants", "safe", "json", query={"sku": sku, "barcode": barcode, "limit": limit, "cursor": cursor}),
+                Route(
+                    "GET",
+                    "/v1/variants",
+                    "safe",
+                    "json",
+                    query={"sku": sku, "barcode": barcode, "limit": limit, "cursor": cursor, "details": details},
+                ),
                 options,
             ),
         )
@@ -4019,25 +4142,35 @@ class AsyncOperations(AsyncTransport):
         barcode: list[str] | Set[str] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
+        details: bool | None = None,
         **options: Unpack[RequestOptions],
     ) -> AsyncIterator[types.VariantItem]:
         """Iterate over the items of all pages of `list_variants`."""
         while True:
-            page = await self.list_variants(sku=sku, barcode=barcode, limit=limit, cursor=cursor, **options)
+            page = await self.list_variants(sku=sku, barcode=barcode, limit=limit, cursor=cursor, details=details, **options)
             for item in page["items"]:
                 yield item
             if (cursor := page.get("next_cursor")) is None:
                 return
 
-    async def get_variant(self, id: str, **options: Unpack[RequestOptions]) -> types.VariantItem:
+    async def get_variant(self, id: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.VariantItem:
         """Get a variant (`GET /v1/variants/{id}`).
 
         Callers without `catalog:write` see only variants that are for sale, and no private fields. The response always comes from
         the database; a storefront should read the product, which is cached."""
-        return cast("types.VariantItem", await self._send(Route("GET", f"/v1/variants/{segment(id)}", "safe", "json"), options))
+        return cast(
+            "types.VariantItem",
+            await self._send(Route("GET", f"/v1/variants/{segment(id)}", "safe", "json", query={"details": details}), options),
+        )
 
     async def put_variant(
-        self, id: str, body: types.VariantPatch | types.Variant, *, if_match: str, **options: Unpack[RequestOptions]
+        self,
+        id: str,
+        body: types.VariantPatch | types.Variant,
+        *,
+        details: bool | None = None,
+        if_match: str,
+        **options: Unpack[RequestOptions],
     ) -> types.Variant:
         """Save a variant that you have read (`PUT /v1/variants/{id}`).
 
@@ -4045,7 +4178,10 @@ class AsyncOperations(AsyncTransport):
         have not changed. Each field that the body has is replaced as a whole, and the others stay as they are."""
         return cast(
             "types.Variant",
-            await self._send(Route("PUT", f"/v1/variants/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
+            await self._send(
+                Route("PUT", f"/v1/variants/{segment(id)}", "never", "json", body=body, query={"details": details}, if_match=if_match),
+                options,
+            ),
         )
 
     async def delete_variant(self, id: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
@@ -4055,7 +4191,9 @@ class AsyncOperations(AsyncTransport):
         be deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product."""
         return cast("None", await self._send(Route("DELETE", f"/v1/variants/{segment(id)}", "never", "json", if_match=if_match), options))
 
-    async def update_variant(self, id: str, body: types.VariantPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Variant:
+    async def update_variant(
+        self, id: str, body: types.VariantPatch, *, details: bool | None = None, if_match: str, **options: Unpack[RequestOptions]
+    ) -> types.Variant:
         """Update a variant (`PATCH /v1/variants/{id}`).
 
         The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of
@@ -4064,25 +4202,32 @@ class AsyncOperations(AsyncTransport):
         `stock:write`."""
         return cast(
             "types.Variant",
-            await self._send(Route("PATCH", f"/v1/variants/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
+            await self._send(
+                Route("PATCH", f"/v1/variants/{segment(id)}", "never", "json", body=body, query={"details": details}, if_match=if_match),
+                options,
+            ),
         )
 
-    async def list_price_changes(self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PriceHistory:
+    async def list_price_changes(
+        self, id: str, *, market: str | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.PriceHistory:
         """List the changes of a variant's price (`GET /v1/variants/{id}/prices`).
 
         Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. It requires
         `catalog:write`, because it includes the prices from before the product was published."""
         return cast(
             "types.PriceHistory",
-            await self._send(Route("GET", f"/v1/variants/{segment(id)}/prices", "safe", "json", query={"cursor": cursor}), options),
+            await self._send(
+                Route("GET", f"/v1/variants/{segment(id)}/prices", "safe", "json", query={"market": market, "cursor": cursor}), options
+            ),
         )
 
     async def iterate_price_changes(
-        self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]
+        self, id: str, *, market: str | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
     ) -> AsyncIterator[types.PriceChange]:
         """Iterate over the items of all pages of `list_price_changes`."""
         while True:
-            page = await self.list_price_changes(id, cursor=cursor, **options)
+            page = await self.list_price_changes(id, market=market, cursor=cursor, **options)
             for item in page["items"]:
                 yield item
             if (cursor := page.get("next_cursor")) is None:

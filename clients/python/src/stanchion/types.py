@@ -256,6 +256,7 @@ BulkOperationType: TypeAlias = Literal[
     "scale_price",
     "start_sale",
     "end_sale",
+    "set_enabled",
     "set_status",
     "add_category",
     "set_main_category",
@@ -863,6 +864,7 @@ EventType: TypeAlias = Literal[
     "category.created",
     "category.updated",
     "category.deleted",
+    "market.updated",
     "stock.available",
     "stock.low",
     "stock.backorder",
@@ -1080,7 +1082,8 @@ class FieldChange(TypedDict):
     """
     A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
     `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
-    description and attributes have the prefix `variant/`. A variant whose new `sku` is `null` would be removed.
+    description and attributes have the prefix `variant/`, and its fields in a market `markets/KEY/`. A variant whose new `sku` is
+    `null` would be removed.
     """
     old: Any
     """
@@ -1100,7 +1103,8 @@ class FieldDiff(TypedDict):
 
     field: str
     """
-    Name of the field, `attributes.NAME`, `private_attributes.NAME`, `images`, or `variant` for an added or removed variant.
+    Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `images`, or `variant` for an added or
+    removed variant.
     """
     variant_id: NotRequired[str]
     """
@@ -1879,6 +1883,12 @@ class LocationList(TypedDict):
     """
 
 
+MarketStatus: TypeAlias = Literal["draft", "private", "public"]
+"""
+Who can see a market's prices.
+"""
+
+
 MessageFormat: TypeAlias = Literal["job", "json", "s3"]
 """
 Format of the messages of a source.
@@ -1928,7 +1938,7 @@ class MitigationInput(TypedDict):
 
 class Money(TypedDict):
     """
-    An amount in the shop's currency.
+    An amount in the shop's currency, or in the requested market's.
     """
 
     amount: int
@@ -2144,7 +2154,7 @@ class Price(TypedDict):
     """
     currency: str
     """
-    ISO 4217 code of the shop's currency.
+    ISO 4217 code of the shop's currency, or of the requested market's.
     """
     compare_at: NotRequired[Money]
     """
@@ -2159,7 +2169,7 @@ class PriceChange(Money):
 
     changed_at: str
     """
-    Time of the edit, or of the start or end of a sale.
+    Time of the edit, of the start or end of a sale, or of the change to the market.
     """
 
 
@@ -2201,7 +2211,7 @@ class PriceRange(TypedDict):
     """
     currency: str
     """
-    ISO 4217 code of the shop's currency.
+    ISO 4217 code of the shop's currency, or of the requested market's.
     """
 
 
@@ -2300,6 +2310,10 @@ class ProductSummary(TypedDict):
     status: ProductStatus
     """
     Status; only active products are public.
+    """
+    market: NotRequired[str]
+    """
+    Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved.
     """
     categories: list[str]
     """
@@ -2651,6 +2665,22 @@ class RotationInput(TypedDict):
     """
 
 
+class Rounding(TypedDict):
+    """
+    Price endings, such as 26.90 and 27.90. A regular price goes up to the next one and a sale price down, so that "20 % off" never
+    shrinks. A price that would move by more than 10 % stays as it is.
+    """
+
+    step: int
+    """
+    Distance between two prices in minor units, 1 to 10^9.
+    """
+    ending: NotRequired[int]
+    """
+    What remains of a price after the last full step. It must be below `step`, and the default is 0.
+    """
+
+
 RunbookStep: TypeAlias = Literal[
     "scope",
     "saturation",
@@ -2707,6 +2737,7 @@ class SalePatch(TypedDict):
 Scope: TypeAlias = Literal[
     "catalog:read",
     "catalog:write",
+    "markets:read",
     "stock:read",
     "stock:write",
     "jobs:read",
@@ -2807,7 +2838,7 @@ class Shop(TypedDict):
 
     currency: str | None
     """
-    ISO 4217 code of the currency of all prices; `null` until it is set here or by the first product.
+    ISO 4217 code of the shop's own currency; `null` until it is set here or by the first product.
     """
     decimals: int | None
     """
@@ -2886,6 +2917,7 @@ SkippedChangeReason: TypeAlias = Literal[
     "slug_taken",
     "expired",
     "irreversible",
+    "no_own_price",
     "failed",
     "refused",
 ]
@@ -3072,6 +3104,7 @@ Topic: TypeAlias = Literal[
     "category",
     "shortage",
     "quantity",
+    "market",
 ]
 """
 Kind of the changed resource.
@@ -3125,92 +3158,6 @@ class ValidDescendants(TypedDict):
     """
 
 
-class Variant(TypedDict):
-    """
-    One thing that a shopper can buy.
-    """
-
-    id: str
-    """
-    Id, a UUIDv7.
-    """
-    product_id: str
-    """
-    Id of its product.
-    """
-    sku: str
-    """
-    Stock keeping unit, unique in the shop.
-    """
-    options: dict[str, str]
-    """
-    Its value for each option.
-    """
-    position: int
-    """
-    Position among the variants.
-    """
-    enabled: bool
-    """
-    Whether it is for sale while its product is active. Only callers with `catalog:write` get disabled variants.
-    """
-    description: NotRequired[str]
-    """
-    Plain text that adds to the product's description.
-    """
-    regular_price: int
-    """
-    Price without a sale, in minor units.
-    """
-    sale: NotRequired[Sale | None]
-    price: Price
-    """
-    The price that a shopper pays. It follows the start or end of a sale within about a second.
-    """
-    lowest_prior_price: NotRequired[Money]
-    """
-    During a sale: the lowest price of the 30 days before it began, which can be below `price`. It is missing unless the variant has
-    been public since the start of those days. Only product pages, product lists and search results have it.
-    """
-    cost: NotRequired[int | None]
-    """
-    The shop's cost for one unit, in minor units. Only callers with `catalog:write` get it.
-    """
-    barcode: NotRequired[str | None]
-    """
-    Barcode: a GTIN with 8, 12, 13 or 14 digits.
-    """
-    weight_grams: NotRequired[int | None]
-    """
-    Weight in grams.
-    """
-    track_stock: bool
-    """
-    Whether stock is tracked. If not, the variant is always available.
-    """
-    components: NotRequired[list[Component]]
-    """
-    The contents of a bundle. Only callers with `catalog:write` get them, because a component can be a draft. `GET /v1/availability`
-    lists the public ones.
-    """
-    image_ids: list[str]
-    """
-    Ids of the product's images that show this variant.
-    """
-    attributes: Attributes
-    """
-    Properties that add to the product's `attributes`.
-    """
-    private_attributes: NotRequired[Attributes]
-    """
-    Attributes that only callers with `catalog:write` get.
-    """
-    version: int
-    """
-    The version of the product in which this variant was last edited. Send it back with a change of the variant.
-    """
-
-
 class VariantCount(TypedDict):
     """
     The counted units of a variant at one location. Setting them needs the scope `stock:write`.
@@ -3237,81 +3184,6 @@ VariantInputImageIds: TypeAlias = list[str]
 
 
 VariantInputOptions: TypeAlias = dict[str, str]
-
-
-class VariantPatch(TypedDict):
-    """
-    Fields to change. Missing fields keep their values, and `null` clears one.
-    """
-
-    sku: NotRequired[str]
-    """
-    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
-    """
-    options: NotRequired[dict[str, Any] | None]
-    """
-    Option values to set; `null` removes one.
-    """
-    position: NotRequired[int | None]
-    """
-    Position among the variants, 0 to 10^9. Without one, it goes after the others.
-    """
-    enabled: NotRequired[bool]
-    """
-    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
-    """
-    description: NotRequired[str]
-    """
-    Plain text that adds to the product's description: at most 50,000 characters.
-    """
-    regular_price: NotRequired[int]
-    """
-    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
-    """
-    sale: NotRequired[SalePatch | None]
-    cost: NotRequired[int | None]
-    """
-    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
-    """
-    barcode: NotRequired[str | None]
-    """
-    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
-    """
-    weight_grams: NotRequired[int | None]
-    """
-    Weight in grams, 1 to 10^9 (1,000 tonnes).
-    """
-    track_stock: NotRequired[bool]
-    """
-    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
-    """
-    components: NotRequired[list[Component] | None]
-    """
-    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
-    """
-    image_ids: NotRequired[list[str] | None]
-    """
-    Ids of the product's images that show this variant.
-    """
-    attributes: NotRequired[dict[str, Any] | None]
-    """
-    Attributes to set; `null` removes one.
-    """
-    private_attributes: NotRequired[dict[str, Any] | None]
-    """
-    Attributes to set; `null` removes one.
-    """
-    stock: NotRequired[VariantCount]
-    id: NotRequired[str | None]
-    """
-    Id of a stored variant.
-    """
-    version: NotRequired[int | None]
-    """
-    The variant's `version` as you have read it. The change fails with 412 if the variant has been edited since.
-    """
 
 
 class VariantStock(TypedDict):
@@ -3383,6 +3255,17 @@ class ProductWebhookEventData(TypedDict):
 
 
 class CategoryWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+
+
+class MarketWebhookEventData(TypedDict):
     key: str
     """
     Id, SKU or name of the resource.
@@ -3530,6 +3413,23 @@ class CategoryWebhookEvent(TypedDict):
     data: CategoryWebhookEventData
 
 
+class MarketWebhookEvent(TypedDict):
+    type: Literal["market.updated"]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: MarketWebhookEventData
+
+
 class StockWebhookEvent(TypedDict):
     type: Literal["stock.available", "stock.low", "stock.backorder", "stock.out", "stock.short"]
     specversion: str
@@ -3641,6 +3541,7 @@ WebhookEvent: TypeAlias = (
     NoticeWebhookEvent
     | ProductWebhookEvent
     | CategoryWebhookEvent
+    | MarketWebhookEvent
     | StockWebhookEvent
     | QuantityWebhookEvent
     | ImageWebhookEvent
@@ -3660,6 +3561,7 @@ EventPattern: TypeAlias = Literal[
     "category.created",
     "category.updated",
     "category.deleted",
+    "market.updated",
     "stock.available",
     "stock.low",
     "stock.backorder",
@@ -3678,6 +3580,7 @@ EventPattern: TypeAlias = Literal[
     "feed.gap",
     "product.*",
     "category.*",
+    "market.*",
     "stock.*",
     "quantity.*",
     "image.*",
@@ -3846,6 +3749,23 @@ class QuantityFeedChange(TypedDict):
     """
 
 
+class MarketFeedChange(TypedDict):
+    topic: Literal["market"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+
+
 class ActiveMitigation(GuardChange):
     """
     A mitigation in effect.
@@ -3901,6 +3821,15 @@ class BulkOperation(TypedDict):
     ends_at: NotRequired[str | None]
     """
     For `start_sale`: its end; by default none.
+    """
+    enabled: NotRequired[bool | None]
+    """
+    For `set_enabled`: whether the variants are for sale.
+    """
+    market: NotRequired[str | None]
+    """
+    For the operations on prices and sales, and for `set_enabled`: the key of the market to change instead of the shop. An `amount` is
+    then in that market's currency. `add_to_price` and `scale_price` skip converted prices, which would stop following the rate.
     """
     status: NotRequired[ProductStatus]
     """
@@ -3958,6 +3887,7 @@ Change: TypeAlias = (
     | CategoryFeedChange
     | ShortageFeedChange
     | QuantityFeedChange
+    | MarketFeedChange
 )
 """
 Change of a resource.
@@ -4708,6 +4638,133 @@ class LimitOverride(TypedDict):
     """
 
 
+class Market(TypedDict):
+    """
+    A country or a group of customers with its own prices. Callers without `catalog:write` get only `key`, `currency` and `decimals`.
+    """
+
+    key: str
+    """
+    Value of the parameter `market`.
+    """
+    currency: str
+    """
+    ISO 4217 code.
+    """
+    decimals: int
+    """
+    Number of decimal places of that currency by ISO 4217.
+    """
+    status: NotRequired[MarketStatus]
+    """
+    Who can see its prices.
+    """
+    rate: NotRequired[str]
+    """
+    The value of one unit of the shop's currency in this one.
+    """
+    rounding: NotRequired[Rounding]
+    """
+    How converted prices end.
+    """
+    follows_sales: NotRequired[bool]
+    """
+    Whether converted prices get the shop's sales.
+    """
+    version: NotRequired[int]
+    """
+    Version: 1 for a new market. It rises with every change.
+    """
+
+
+class MarketEntry(TypedDict):
+    """
+    What a variant has of its own in one market. Amounts are in minor units of that market's currency.
+    """
+
+    regular_price: NotRequired[int | None]
+    """
+    Price without a sale, 0 to 10^15. Without it, the shop's price is converted.
+    """
+    sale: NotRequired[Sale | None]
+    enabled: NotRequired[bool]
+    """
+    Whether the variant is for sale in this market; the default is `true`.
+    """
+    currency: NotRequired[str | None]
+    """
+    ISO 4217 code of the market's currency. Exports state it, and a write fails if it is wrong.
+    """
+
+
+class MarketEntryPatch(TypedDict):
+    """
+    Fields to change. Missing fields keep their values, and `null` clears one.
+    """
+
+    regular_price: NotRequired[int | None]
+    """
+    Price without a sale, 0 to 10^15. Without it, the shop's price is converted.
+    """
+    sale: NotRequired[SalePatch | None]
+    enabled: NotRequired[bool]
+    """
+    Whether the variant is for sale in this market; the default is `true`.
+    """
+    currency: NotRequired[str | None]
+    """
+    ISO 4217 code of the market's currency. Exports state it, and a write fails if it is wrong.
+    """
+
+
+class MarketInput(TypedDict):
+    """
+    The writable fields of a market. A missing field keeps its value, and `null` removes it.
+    """
+
+    currency: NotRequired[str]
+    """
+    Active ISO 4217 code. A new market needs it, and it cannot be changed.
+    """
+    status: NotRequired[MarketStatus]
+    """
+    Who can see its prices. A new market is a `draft` by default.
+    """
+    rate: NotRequired[str | None]
+    """
+    The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up to 12 decimal places. Without a rate,
+    only variants that have their own price are for sale.
+    """
+    rounding: NotRequired[Rounding | None]
+    follows_sales: NotRequired[bool | None]
+    """
+    Whether converted prices get the shop's sales. A market with a `rate` needs it.
+    """
+    key: NotRequired[str | None]
+    """
+    Must be the key in the path, if it is sent.
+    """
+    decimals: NotRequired[int | None]
+    """
+    Ignored, so that you can send back the response to a `GET`.
+    """
+    version: NotRequired[int | None]
+    """
+    Ignored too; the precondition is `If-Match`.
+    """
+
+
+class MarketList(TypedDict):
+    """
+    The markets that the caller can see.
+    """
+
+    items: list[Market]
+    """
+    At most 32 markets, ordered by key.
+    """
+
+
 class MitigationList(TypedDict):
     """
     Mitigations and automatic load shedding of one server.
@@ -4836,21 +4893,6 @@ class OverrideList(TypedDict):
     """
 
 
-class PageVariant(Variant):
-    """
-    A variant with its availability.
-    """
-
-    availability: Availability
-    """
-    Stock level. A bundle has the worst level of its components.
-    """
-    locations: NotRequired[list[VariantStock]]
-    """
-    With `details=true` and the scope `stock:read`: the sellable locations that have units.
-    """
-
-
 class Person(TypedDict):
     """
     A staff account.
@@ -4972,27 +5014,7 @@ class ProductDetails(ProductSummary):
     """
 
 
-class ProductItem(ProductSummary):
-    """
-    A product in a list.
-    """
-
-    images: list[Image]
-    """
-    Up to two ready images, starting with those that show `variant`.
-    """
-    variant_count: int
-    """
-    Number of variants.
-    """
-    variant: Variant
-    """
-    The first variant, or in a search the best match. It has no `description`.
-    """
-    price_range: PriceRange
-    """
-    Prices of the variants.
-    """
+ProductInputMarkets: TypeAlias = dict[str, MarketEntry]
 
 
 class ProductLink(TypedDict):
@@ -5018,126 +5040,7 @@ class ProductLink(TypedDict):
     """
 
 
-class ProductPage(ProductDetails):
-    """
-    A product with everything that its page shows.
-    """
-
-    availability: Availability
-    """
-    Best availability of any enabled variant.
-    """
-    breadcrumbs: list[CategoryLink]
-    """
-    The main category with its ancestors, from the top level down; empty without a category.
-    """
-    variants: list[PageVariant]
-    """
-    Variants by position, at most 2,048.
-    """
-
-
-class ProductPatch(TypedDict):
-    """
-    Fields to change. Missing fields keep their values, and `null` clears one.
-    """
-
-    name: NotRequired[str]
-    """
-    Name: 1 to 200 characters.
-    """
-    slug: NotRequired[str]
-    """
-    Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
-    empty, it is derived from the name. Earlier slugs keep working until another product takes them.
-    """
-    description: NotRequired[str]
-    """
-    Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`.
-    """
-    description_html: NotRequired[str | None]
-    """
-    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
-    only `description` removes it, and changing only this field replaces `description`.
-    """
-    seo_title: NotRequired[str | None]
-    """
-    Title for search engines: 1 to 200 characters.
-    """
-    seo_description: NotRequired[str | None]
-    """
-    Summary for search engines: 1 to 1,000 characters.
-    """
-    status: NotRequired[ProductStatus]
-    """
-    Status; the default is `draft`.
-    """
-    categories: NotRequired[list[str] | None]
-    """
-    Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
-    and `Men/Tops` also creates its parent `Men`.
-    """
-    options: NotRequired[list[ProductOption] | None]
-    """
-    The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added.
-    """
-    attributes: NotRequired[dict[str, Any] | None]
-    """
-    Attributes to set; `null` removes one.
-    """
-    private_attributes: NotRequired[dict[str, Any] | None]
-    """
-    Attributes to set; `null` removes one.
-    """
-    currency: NotRequired[str | None]
-    """
-    ISO 4217 code of the currency of the amounts. It must be the shop's.
-    """
-    variants: NotRequired[list[VariantPatch] | None]
-    """
-    Variants to change, each found by its `id` or else by its `sku`, and variants to add. If the product has only one, its fields can
-    stand at the top level instead.
-    """
-    remove_variants: NotRequired[list[str] | None]
-    """
-    Ids of variants to delete. Their stock is written off. At least one variant must remain.
-    """
-    sku: NotRequired[str]
-    """
-    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
-    """
-    enabled: NotRequired[bool]
-    """
-    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
-    """
-    regular_price: NotRequired[int]
-    """
-    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
-    """
-    sale: NotRequired[SalePatch | None]
-    cost: NotRequired[int | None]
-    """
-    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
-    """
-    barcode: NotRequired[str | None]
-    """
-    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
-    """
-    weight_grams: NotRequired[int | None]
-    """
-    Weight in grams, 1 to 10^9 (1,000 tonnes).
-    """
-    track_stock: NotRequired[bool]
-    """
-    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
-    """
-    components: NotRequired[list[Component] | None]
-    """
-    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
-    """
-    stock: NotRequired[VariantCount]
+ProductPatchMarkets: TypeAlias = dict[str, MarketEntryPatch | None]
 
 
 class QueueList(TypedDict):
@@ -5334,60 +5237,6 @@ class RunbookResult(TypedDict):
     evidence: list[Evidence]
     """
     Up to five changes, the strongest first. A step without changes has its normal values.
-    """
-
-
-class SearchItem(ProductItem):
-    """
-    A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants.
-    """
-
-    availability: Availability
-    """
-    Best availability among the matching variants.
-    """
-
-
-class SearchPage(TypedDict):
-    """
-    A page of a search.
-    """
-
-    items: list[SearchItem]
-    """
-    Products in order.
-    """
-    total: int
-    """
-    Number of items on all pages.
-    """
-    similar: list[SearchItem]
-    """
-    Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
-    description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
-    """
-    category: NotRequired[SearchedCategory | None]
-    unmatched_filters: list[UnmatchedFilter]
-    """
-    Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
-    Also each `attribute_min` and `attribute_max` whose attribute has no numbers, and such conditions in `rule`.
-    """
-    facets: list[Facet]
-    """
-    The requested facets. One for an attribute that no match has is empty.
-    """
-    price_range: NotRequired[PriceRange | None]
-    corrected_words: list[Correction]
-    """
-    Words of `q` that look like typos, with the words that were used instead. Both are in lower case and without accents.
-    """
-    dropped_words: list[str]
-    """
-    Words of `q` that were left out, because no product has all words. Small words such as `for` are optional, and are not listed.
-    """
-    next_cursor: NotRequired[str | None]
-    """
-    `cursor` for the next page; `null` on the last page.
     """
 
 
@@ -5718,71 +5567,102 @@ class UniqueInput(TypedDict):
     """
 
 
-class VariantInput(TypedDict):
+class Variant(TypedDict):
     """
-    The fields of one thing that a shopper can buy.
+    One thing that a shopper can buy.
     """
 
+    id: str
+    """
+    Id, a UUIDv7.
+    """
+    product_id: str
+    """
+    Id of its product.
+    """
+    market: NotRequired[str]
+    """
+    Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved.
+    """
     sku: str
     """
-    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    Stock keeping unit, unique in the shop.
     """
-    options: NotRequired[VariantInputOptions]
+    options: dict[str, str]
     """
-    Its value for each of at most 8 options. No other variant of the product may have the same values.
+    Its value for each option.
     """
-    position: NotRequired[int | None]
+    position: int
     """
-    Position among the variants, 0 to 10^9. Without one, it goes after the others.
+    Position among the variants.
     """
-    enabled: NotRequired[bool]
+    enabled: bool
     """
-    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    Whether it is for sale while its product is active. Only callers with `catalog:write` get disabled variants.
     """
     description: NotRequired[str]
     """
-    Plain text that adds to the product's description: at most 50,000 characters.
+    Plain text that adds to the product's description.
     """
     regular_price: int
     """
-    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    Price without a sale, in minor units.
     """
     sale: NotRequired[Sale | None]
+    price: Price
+    """
+    The price that a shopper pays. It follows the start or end of a sale within about a second.
+    """
+    lowest_prior_price: NotRequired[Money]
+    """
+    During a sale: the lowest price of the 30 days before it began, which can be below `price`. It is missing unless the variant has
+    been public since the start of those days. Only product pages, product lists and search results have it.
+    """
+    markets: NotRequired[dict[str, MarketEntry]]
+    """
+    Its own prices, and whether it is for sale, by the key of a market. Only callers with `catalog:write` get them, with `details=true`
+    or in an export.
+    """
     cost: NotRequired[int | None]
     """
-    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    The shop's cost for one unit, in minor units. Only callers with `catalog:write` get it.
     """
     barcode: NotRequired[str | None]
     """
-    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
+    Barcode: a GTIN with 8, 12, 13 or 14 digits.
     """
     weight_grams: NotRequired[int | None]
     """
-    Weight in grams, 1 to 10^9 (1,000 tonnes).
+    Weight in grams.
     """
-    track_stock: NotRequired[bool]
+    track_stock: bool
     """
-    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    Whether stock is tracked. If not, the variant is always available.
     """
-    components: NotRequired[VariantInputComponents]
+    components: NotRequired[list[Component]]
     """
-    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    The contents of a bundle. Only callers with `catalog:write` get them, because a component can be a draft. `GET /v1/availability`
+    lists the public ones.
     """
-    image_ids: NotRequired[VariantInputImageIds]
+    image_ids: list[str]
     """
     Ids of the product's images that show this variant.
     """
-    attributes: NotRequired[Attributes]
+    attributes: Attributes
     """
-    Properties that add to the product's `attributes`, with the same bounds.
+    Properties that add to the product's `attributes`.
     """
     private_attributes: NotRequired[Attributes]
     """
-    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    Attributes that only callers with `catalog:write` get.
     """
-    stock: NotRequired[VariantCount]
+    version: int
+    """
+    The version of the product in which this variant was last edited. Send it back with a change of the variant.
+    """
+
+
+VariantInputMarkets: TypeAlias = dict[str, MarketEntry]
 
 
 class VariantItem(Variant):
@@ -5810,6 +5690,9 @@ class VariantList(TypedDict):
     """
     `cursor` for the next page; `null` on the last page.
     """
+
+
+VariantPatchMarkets: TypeAlias = dict[str, MarketEntryPatch | None]
 
 
 class Webhook(TypedDict):
@@ -6082,6 +5965,11 @@ class ActionPreview(TypedDict):
     skipped: int
     """
     Number of products that would be skipped, as a whole or in some fields.
+    """
+    missed_by_market: NotRequired[dict[str, int]]
+    """
+    Number of variants that a sale will miss, by the key of each market that has any. For `start_sale`, they are for sale there but
+    will not get this sale, for example because they have their own price. For `end_sale`, they keep another sale there.
     """
     changes: list[CatalogChange]
     """
@@ -6673,17 +6561,6 @@ class LimitList(TypedDict):
     """
 
 
-class ListedProduct(ProductItem):
-    """
-    A product in a list, with all its variants on request.
-    """
-
-    variants: NotRequired[list[PageVariant]]
-    """
-    With `details=true`: all variants by position, with their private fields.
-    """
-
-
 class Offer(TypedDict):
     """
     Price and availability of a variant.
@@ -6742,6 +6619,21 @@ class OfferList(TypedDict):
     """
 
 
+class PageVariant(Variant):
+    """
+    A variant with its availability.
+    """
+
+    availability: Availability
+    """
+    Stock level. A bundle has the worst level of its components.
+    """
+    locations: NotRequired[list[VariantStock]]
+    """
+    With `details=true` and the scope `stock:read`: the sellable locations that have units.
+    """
+
+
 class PasswordLink(TypedDict):
     """
     A link that sets a person's password once.
@@ -6766,6 +6658,295 @@ class Product(ProductDetails):
     variants: list[Variant]
     """
     Variants by position, at most 2,048.
+    """
+
+
+class ProductItem(ProductSummary):
+    """
+    A product in a list.
+    """
+
+    images: list[Image]
+    """
+    Up to two ready images, starting with those that show `variant`.
+    """
+    variant_count: int
+    """
+    Number of variants.
+    """
+    variant: Variant
+    """
+    The first variant, or in a search the best match. It has no `description`.
+    """
+    price_range: PriceRange
+    """
+    Prices of the variants.
+    """
+
+
+class ProductPage(ProductDetails):
+    """
+    A product with everything that its page shows.
+    """
+
+    availability: Availability
+    """
+    Best availability of any enabled variant.
+    """
+    breadcrumbs: list[CategoryLink]
+    """
+    The main category with its ancestors, from the top level down; empty without a category.
+    """
+    variants: list[PageVariant]
+    """
+    Variants by position, at most 2,048.
+    """
+
+
+class ScheduleDefinition(TypedDict):
+    """
+    Times and job of a schedule, at most 4 KiB.
+    """
+
+    cron: str
+    """
+    Cron expression: minute, hour, day of the month, month and day of the week.
+    """
+    time_zone: NotRequired[str]
+    """
+    IANA time zone of the expression; default `UTC`.
+    """
+    job: JobInput
+    """
+    Job to enqueue, as for `POST /v1/jobs` but without `run_at`.
+    """
+
+
+class SearchItem(ProductItem):
+    """
+    A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants.
+    """
+
+    availability: Availability
+    """
+    Best availability among the matching variants.
+    """
+
+
+class SearchPage(TypedDict):
+    """
+    A page of a search.
+    """
+
+    items: list[SearchItem]
+    """
+    Products in order.
+    """
+    total: int
+    """
+    Number of items on all pages.
+    """
+    similar: list[SearchItem]
+    """
+    Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
+    description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
+    """
+    category: NotRequired[SearchedCategory | None]
+    unmatched_filters: list[UnmatchedFilter]
+    """
+    Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
+    Also each `attribute_min` and `attribute_max` whose attribute has no numbers, and such conditions in `rule`.
+    """
+    facets: list[Facet]
+    """
+    The requested facets. One for an attribute that no match has is empty.
+    """
+    price_range: NotRequired[PriceRange | None]
+    corrected_words: list[Correction]
+    """
+    Words of `q` that look like typos, with the words that were used instead. Both are in lower case and without accents.
+    """
+    dropped_words: list[str]
+    """
+    Words of `q` that were left out, because no product has all words. Small words such as `for` are optional, and are not listed.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    `cursor` for the next page; `null` on the last page.
+    """
+
+
+class StoredWebhook(TypedDict):
+    """
+    A webhook that was created or updated.
+    """
+
+    webhook: Webhook
+    secret: NotRequired[str | None]
+    """
+    The secret that signs the requests. It is shown only once, so it is `null` if the webhook keeps its secret.
+    """
+
+
+class VariantInput(TypedDict):
+    """
+    The fields of one thing that a shopper can buy.
+    """
+
+    sku: str
+    """
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    """
+    options: NotRequired[VariantInputOptions]
+    """
+    Its value for each of at most 8 options. No other variant of the product may have the same values.
+    """
+    position: NotRequired[int | None]
+    """
+    Position among the variants, 0 to 10^9. Without one, it goes after the others.
+    """
+    enabled: NotRequired[bool]
+    """
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    """
+    description: NotRequired[str]
+    """
+    Plain text that adds to the product's description: at most 50,000 characters.
+    """
+    regular_price: int
+    """
+    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    """
+    sale: NotRequired[Sale | None]
+    markets: NotRequired[VariantInputMarkets]
+    """
+    Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
+    removes an entry.
+    """
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    """
+    barcode: NotRequired[str | None]
+    """
+    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
+    """
+    weight_grams: NotRequired[int | None]
+    """
+    Weight in grams, 1 to 10^9 (1,000 tonnes).
+    """
+    track_stock: NotRequired[bool]
+    """
+    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    """
+    components: NotRequired[VariantInputComponents]
+    """
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    """
+    image_ids: NotRequired[VariantInputImageIds]
+    """
+    Ids of the product's images that show this variant.
+    """
+    attributes: NotRequired[Attributes]
+    """
+    Properties that add to the product's `attributes`, with the same bounds.
+    """
+    private_attributes: NotRequired[Attributes]
+    """
+    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    """
+    stock: NotRequired[VariantCount]
+
+
+class VariantPatch(TypedDict):
+    """
+    Fields to change. Missing fields keep their values, and `null` clears one.
+    """
+
+    sku: NotRequired[str]
+    """
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    """
+    options: NotRequired[dict[str, Any] | None]
+    """
+    Option values to set; `null` removes one.
+    """
+    position: NotRequired[int | None]
+    """
+    Position among the variants, 0 to 10^9. Without one, it goes after the others.
+    """
+    enabled: NotRequired[bool]
+    """
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    """
+    description: NotRequired[str]
+    """
+    Plain text that adds to the product's description: at most 50,000 characters.
+    """
+    regular_price: NotRequired[int]
+    """
+    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    """
+    sale: NotRequired[SalePatch | None]
+    markets: NotRequired[VariantPatchMarkets]
+    """
+    Entries to change, by the key of their market; `null` removes one. The others stay, even in a `PUT`.
+    """
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    """
+    barcode: NotRequired[str | None]
+    """
+    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
+    """
+    weight_grams: NotRequired[int | None]
+    """
+    Weight in grams, 1 to 10^9 (1,000 tonnes).
+    """
+    track_stock: NotRequired[bool]
+    """
+    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    """
+    components: NotRequired[list[Component] | None]
+    """
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    """
+    image_ids: NotRequired[list[str] | None]
+    """
+    Ids of the product's images that show this variant.
+    """
+    attributes: NotRequired[dict[str, Any] | None]
+    """
+    Attributes to set; `null` removes one.
+    """
+    private_attributes: NotRequired[dict[str, Any] | None]
+    """
+    Attributes to set; `null` removes one.
+    """
+    stock: NotRequired[VariantCount]
+    id: NotRequired[str | None]
+    """
+    Id of a stored variant.
+    """
+    version: NotRequired[int | None]
+    """
+    The variant's `version` as you have read it. The change fails with 412 if the variant has been edited since.
+    """
+
+
+class ListedProduct(ProductItem):
+    """
+    A product in a list, with all its variants on request.
+    """
+
+    variants: NotRequired[list[PageVariant]]
+    """
+    With `details=true`: all variants by position, with their private fields.
     """
 
 
@@ -6843,6 +7024,11 @@ class ProductInput(TypedDict):
     Price without a sale, in minor units of the shop's currency, 0 to 10^15.
     """
     sale: NotRequired[Sale | None]
+    markets: NotRequired[ProductInputMarkets]
+    """
+    Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
+    removes an entry.
+    """
     cost: NotRequired[int | None]
     """
     The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
@@ -6887,6 +7073,113 @@ class ProductList(TypedDict):
     """
 
 
+class ProductPatch(TypedDict):
+    """
+    Fields to change. Missing fields keep their values, and `null` clears one.
+    """
+
+    name: NotRequired[str]
+    """
+    Name: 1 to 200 characters.
+    """
+    slug: NotRequired[str]
+    """
+    Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
+    empty, it is derived from the name. Earlier slugs keep working until another product takes them.
+    """
+    description: NotRequired[str]
+    """
+    Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`.
+    """
+    description_html: NotRequired[str | None]
+    """
+    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
+    only `description` removes it, and changing only this field replaces `description`.
+    """
+    seo_title: NotRequired[str | None]
+    """
+    Title for search engines: 1 to 200 characters.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Summary for search engines: 1 to 1,000 characters.
+    """
+    status: NotRequired[ProductStatus]
+    """
+    Status; the default is `draft`.
+    """
+    categories: NotRequired[list[str] | None]
+    """
+    Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
+    and `Men/Tops` also creates its parent `Men`.
+    """
+    options: NotRequired[list[ProductOption] | None]
+    """
+    The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added.
+    """
+    attributes: NotRequired[dict[str, Any] | None]
+    """
+    Attributes to set; `null` removes one.
+    """
+    private_attributes: NotRequired[dict[str, Any] | None]
+    """
+    Attributes to set; `null` removes one.
+    """
+    currency: NotRequired[str | None]
+    """
+    ISO 4217 code of the currency of the amounts. It must be the shop's.
+    """
+    variants: NotRequired[list[VariantPatch] | None]
+    """
+    Variants to change, each found by its `id` or else by its `sku`, and variants to add. If the product has only one, its fields can
+    stand at the top level instead.
+    """
+    remove_variants: NotRequired[list[str] | None]
+    """
+    Ids of variants to delete. Their stock is written off. At least one variant must remain.
+    """
+    sku: NotRequired[str]
+    """
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    """
+    enabled: NotRequired[bool]
+    """
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    """
+    regular_price: NotRequired[int]
+    """
+    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    """
+    sale: NotRequired[SalePatch | None]
+    markets: NotRequired[ProductPatchMarkets]
+    """
+    Entries to change, by the key of their market; `null` removes one. The others stay, even in a `PUT`.
+    """
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    """
+    barcode: NotRequired[str | None]
+    """
+    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
+    """
+    weight_grams: NotRequired[int | None]
+    """
+    Weight in grams, 1 to 10^9 (1,000 tonnes).
+    """
+    track_stock: NotRequired[bool]
+    """
+    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    """
+    components: NotRequired[list[Component] | None]
+    """
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    """
+    stock: NotRequired[VariantCount]
+
+
 class RelatedProducts(TypedDict):
     """
     Products to recommend.
@@ -6895,37 +7188,6 @@ class RelatedProducts(TypedDict):
     items: list[SearchItem]
     """
     Other active products in the main category: the featured ones, and then the newest.
-    """
-
-
-class ScheduleDefinition(TypedDict):
-    """
-    Times and job of a schedule, at most 4 KiB.
-    """
-
-    cron: str
-    """
-    Cron expression: minute, hour, day of the month, month and day of the week.
-    """
-    time_zone: NotRequired[str]
-    """
-    IANA time zone of the expression; default `UTC`.
-    """
-    job: JobInput
-    """
-    Job to enqueue, as for `POST /v1/jobs` but without `run_at`.
-    """
-
-
-class StoredWebhook(TypedDict):
-    """
-    A webhook that was created or updated.
-    """
-
-    webhook: Webhook
-    secret: NotRequired[str | None]
-    """
-    The secret that signs the requests. It is shown only once, so it is `null` if the webhook keeps its secret.
     """
 
 

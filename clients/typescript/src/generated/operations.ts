@@ -165,7 +165,13 @@ export class Operations extends Transport {
    */
   getAvailability(options: RequestOptions & Query<"get_availability">): Promise<schema.OfferList> {
     return this.send(
-      { method: "GET", path: `/v1/availability`, retry: "safe", returns: "json", options: ["sku", "quantity", "details", "location"] },
+      {
+        method: "GET",
+        path: `/v1/availability`,
+        retry: "safe",
+        returns: "json",
+        options: ["sku", "quantity", "details", "location", "market"],
+      },
       options,
     );
   }
@@ -175,8 +181,8 @@ export class Operations extends Transport {
    *
    * The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields. If the
    * database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-   * export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`, `cost` and sales that
-   * are not in effect.
+   * export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`, `cost`, `markets` and
+   * sales that are not in effect.
    *
    * With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its columns.
    * Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values. The
@@ -774,6 +780,40 @@ export class Operations extends Transport {
   }
 
   /**
+   * List markets (`GET /v1/markets`).
+   *
+   * Everyone gets the public markets. Private ones need `markets:read`, and drafts `catalog:write`. Editors always get the current
+   * list. For other callers it is cached like a product page, and so stays available during a database outage.
+   */
+  listMarkets(options?: RequestOptions): Promise<schema.MarketList> {
+    return this.send({ method: "GET", path: `/v1/markets`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Get a market (`GET /v1/markets/{key}`).
+   */
+  getMarket(key: string, options?: RequestOptions): Promise<schema.Market> {
+    return this.send({ method: "GET", path: `/v1/markets/${segment(key)}`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Create or update a market (`PUT /v1/markets/{key}`).
+   *
+   * Changing a market requires `If-Match`, and cannot be undone. It sends `market.updated`, and changes no product's version. A market
+   * cannot be deleted; make it a `draft` instead.
+   */
+  putMarket(
+    key: string,
+    body: schema.MarketInput,
+    options?: RequestOptions & Query<"put_market"> & Partial<Conditional>,
+  ): Promise<schema.Market> {
+    return this.send(
+      { method: "PUT", path: `/v1/markets/${segment(key)}`, retry: "never", returns: "json", body, options: ["force", "ifMatch"] },
+      options,
+    );
+  }
+
+  /**
    * List the history of mitigations and switches (`GET /v1/mitigation-history`).
    */
   listMitigationHistory(options?: RequestOptions & Query<"list_mitigation_history">): Promise<schema.GuardChangePage> {
@@ -961,7 +1001,7 @@ export class Operations extends Transport {
    */
   getProduct(product: string, options?: RequestOptions & Query<"get_product">): Promise<schema.ProductPage> {
     return this.send(
-      { method: "GET", path: `/v1/products/${segment(product)}`, retry: "safe", returns: "json", options: ["details"] },
+      { method: "GET", path: `/v1/products/${segment(product)}`, retry: "safe", returns: "json", options: ["details", "market"] },
       options,
     );
   }
@@ -1068,7 +1108,7 @@ export class Operations extends Transport {
    */
   listRelatedProducts(product: string, options?: RequestOptions & Query<"list_related_products">): Promise<schema.RelatedProducts> {
     return this.send(
-      { method: "GET", path: `/v1/products/${segment(product)}/related`, retry: "safe", returns: "json", options: ["limit"] },
+      { method: "GET", path: `/v1/products/${segment(product)}/related`, retry: "safe", returns: "json", options: ["limit", "market"] },
       options,
     );
   }
@@ -1384,6 +1424,7 @@ export class Operations extends Transport {
           "attribute_min",
           "attribute_max",
           "rule",
+          "market",
         ],
       },
       options,
@@ -1468,7 +1509,7 @@ export class Operations extends Transport {
   /**
    * Set the shop's currency (`PUT /v1/shop`).
    *
-   * All prices have this currency, so it cannot change while a product exists.
+   * Prices and the markets' rates depend on this currency, so it cannot change while a product or a market exists.
    */
   putShop(body: schema.ShopInput, options?: RequestOptions): Promise<schema.Shop> {
     return this.send({ method: "PUT", path: `/v1/shop`, retry: "never", returns: "json", body }, options);
@@ -1646,7 +1687,7 @@ export class Operations extends Transport {
    */
   listVariants(options?: RequestOptions & Query<"list_variants">): Promise<schema.VariantList> {
     return this.send(
-      { method: "GET", path: `/v1/variants`, retry: "safe", returns: "json", options: ["sku", "barcode", "limit", "cursor"] },
+      { method: "GET", path: `/v1/variants`, retry: "safe", returns: "json", options: ["sku", "barcode", "limit", "cursor", "details"] },
       options,
     );
   }
@@ -1662,8 +1703,8 @@ export class Operations extends Transport {
    * Callers without `catalog:write` see only variants that are for sale, and no private fields. The response always comes from the
    * database; a storefront should read the product, which is cached.
    */
-  getVariant(id: string, options?: RequestOptions): Promise<schema.VariantItem> {
-    return this.send({ method: "GET", path: `/v1/variants/${segment(id)}`, retry: "safe", returns: "json" }, options);
+  getVariant(id: string, options?: RequestOptions & Query<"get_variant">): Promise<schema.VariantItem> {
+    return this.send({ method: "GET", path: `/v1/variants/${segment(id)}`, retry: "safe", returns: "json", options: ["details"] }, options);
   }
 
   /**
@@ -1672,9 +1713,9 @@ export class Operations extends Transport {
    * Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you have
    * not changed. Each field that the body has is replaced as a whole, and the others stay as they are.
    */
-  putVariant(id: string, body: schema.VariantPatch, options: RequestOptions & Conditional): Promise<schema.Variant> {
+  putVariant(id: string, body: schema.VariantPatch, options: RequestOptions & Query<"put_variant"> & Conditional): Promise<schema.Variant> {
     return this.send(
-      { method: "PUT", path: `/v1/variants/${segment(id)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
+      { method: "PUT", path: `/v1/variants/${segment(id)}`, retry: "never", returns: "json", body, options: ["details", "ifMatch"] },
       options,
     );
   }
@@ -1699,9 +1740,13 @@ export class Operations extends Transport {
    * variant or of its product, and fails only if this variant has been edited since. So price updates conflict neither with those of
    * other variants nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`.
    */
-  updateVariant(id: string, body: schema.VariantPatch, options: RequestOptions & Conditional): Promise<schema.Variant> {
+  updateVariant(
+    id: string,
+    body: schema.VariantPatch,
+    options: RequestOptions & Query<"update_variant"> & Conditional,
+  ): Promise<schema.Variant> {
     return this.send(
-      { method: "PATCH", path: `/v1/variants/${segment(id)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
+      { method: "PATCH", path: `/v1/variants/${segment(id)}`, retry: "never", returns: "json", body, options: ["details", "ifMatch"] },
       options,
     );
   }
@@ -1714,7 +1759,7 @@ export class Operations extends Transport {
    */
   listPriceChanges(id: string, options?: RequestOptions & Query<"list_price_changes">): Promise<schema.PriceHistory> {
     return this.send(
-      { method: "GET", path: `/v1/variants/${segment(id)}/prices`, retry: "safe", returns: "json", options: ["cursor"] },
+      { method: "GET", path: `/v1/variants/${segment(id)}/prices`, retry: "safe", returns: "json", options: ["market", "cursor"] },
       options,
     );
   }

@@ -286,8 +286,8 @@ export interface paths {
          * Export all products
          * @description The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields. If the
          *     database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-         *     export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`, `cost` and sales that are
-         *     not in effect.
+         *     export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`, `cost`, `markets` and sales
+         *     that are not in effect.
          *
          *     With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its columns.
          *     Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
@@ -1120,6 +1120,49 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/markets": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List markets
+         * @description Everyone gets the public markets. Private ones need `markets:read`, and drafts `catalog:write`. Editors always get the current list.
+         *     For other callers it is cached like a product page, and so stays available during a database outage.
+         */
+        get: operations["list_markets"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/markets/{key}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get a market */
+        get: operations["get_market"];
+        /**
+         * Create or update a market
+         * @description Changing a market requires `If-Match`, and cannot be undone. It sends `market.updated`, and changes no product's version. A market
+         *     cannot be deleted; make it a `draft` instead.
+         */
+        put: operations["put_market"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/mitigation-history": {
         parameters: {
             query?: never;
@@ -1889,7 +1932,7 @@ export interface paths {
         get: operations["get_shop"];
         /**
          * Set the shop's currency
-         * @description All prices have this currency, so it cannot change while a product exists.
+         * @description Prices and the markets' rates depend on this currency, so it cannot change while a product or a market exists.
          */
         put: operations["put_shop"];
         post?: never;
@@ -2506,6 +2549,13 @@ export interface components {
              * @description Number of products that would be skipped, as a whole or in some fields.
              */
             skipped: number;
+            /**
+             * @description Number of variants that a sale will miss, by the key of each market that has any. For `start_sale`, they are for sale there but
+             *     will not get this sale, for example because they have their own price. For `end_sale`, they keep another sale there.
+             */
+            missed_by_market?: {
+                [key: string]: number;
+            };
             /** @description The first changes, with at most 100 fields in all. */
             changes: components["schemas"]["CatalogChange"][];
             /** @description The first 100 skipped changes. */
@@ -2741,6 +2791,13 @@ export interface components {
              * @description For `start_sale`: its end; by default none.
              */
             ends_at?: string | null;
+            /** @description For `set_enabled`: whether the variants are for sale. */
+            enabled?: boolean | null;
+            /**
+             * @description For the operations on prices and sales, and for `set_enabled`: the key of the market to change instead of the shop. An `amount` is
+             *     then in that market's currency. `add_to_price` and `scale_price` skip converted prices, which would stop following the rate.
+             */
+            market?: string | null;
             /** @description For `set_status`: the new status. */
             status?: components["schemas"]["ProductStatus"];
             /** @description For `add_category` and `set_main_category`: the category's key. */
@@ -2755,7 +2812,7 @@ export interface components {
          * @description The types of bulk operations.
          * @enum {string}
          */
-        BulkOperationType: "set_price" | "add_to_price" | "scale_price" | "start_sale" | "end_sale" | "set_status" | "add_category" | "set_main_category" | "delete" | "undo";
+        BulkOperationType: "set_price" | "add_to_price" | "scale_price" | "start_sale" | "end_sale" | "set_enabled" | "set_status" | "add_category" | "set_main_category" | "delete" | "undo";
         /** @description Speed at which the error budget is used. At a rate of 1 it lasts exactly 30 days. */
         BurnRate: {
             /** @description Service. */
@@ -2929,7 +2986,7 @@ export interface components {
          */
         CauseKind: "queueing" | "traffic-drop" | "stalled-consumer" | "client-errors" | "errors" | "slowdown" | "failed-calls" | "related-change" | "repeated-calls" | "slow-dependency" | "pool-exhaustion" | "slow-statement" | "queue-backlog" | "lock-pile-up" | "cold-cache" | "network-delay" | "io-saturation" | "cpu-load" | "garbage-collection" | "memory-pressure" | "log-storm" | "poison-jobs" | "traffic-surge" | "expensive-feature" | "greedy-client" | "hot-sku" | "database-down";
         /** @description Change of a resource. */
-        Change: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"] | components["schemas"]["QuantityFeedChange"];
+        Change: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"] | components["schemas"]["QuantityFeedChange"] | components["schemas"]["MarketFeedChange"];
         /**
          * @description Kind of a change.
          * @enum {string}
@@ -3488,7 +3545,7 @@ export interface components {
             since: string;
         };
         /** @enum {string} */
-        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
+        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
         /** @description An observation. */
         Evidence: {
             /** @description Values before and after the onset. */
@@ -3679,7 +3736,8 @@ export interface components {
             /**
              * @description A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
              *     `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
-             *     description and attributes have the prefix `variant/`. A variant whose new `sku` is `null` would be removed.
+             *     description and attributes have the prefix `variant/`, and its fields in a market `markets/KEY/`. A variant whose new `sku` is
+             *     `null` would be removed.
              * @example regular_price
              */
             field: string;
@@ -3694,7 +3752,8 @@ export interface components {
         /** @description A field with its values before and after a change. */
         FieldDiff: {
             /**
-             * @description Name of the field, `attributes.NAME`, `private_attributes.NAME`, `images`, or `variant` for an added or removed variant.
+             * @description Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `images`, or `variant` for an added or
+             *     removed variant.
              * @example regular_price
              */
             field: string;
@@ -4869,6 +4928,116 @@ export interface components {
             /** @description At most 32 locations, in the order in which reservations try them. */
             items: components["schemas"]["Location"][];
         };
+        /** @description A country or a group of customers with its own prices. Callers without `catalog:write` get only `key`, `currency` and `decimals`. */
+        Market: {
+            /**
+             * @description Value of the parameter `market`.
+             * @example ch
+             */
+            key: string;
+            /**
+             * @description ISO 4217 code.
+             * @example CHF
+             */
+            currency: string;
+            /**
+             * Format: int32
+             * @description Number of decimal places of that currency by ISO 4217.
+             * @example 2
+             */
+            decimals: number;
+            /** @description Who can see its prices. */
+            status?: components["schemas"]["MarketStatus"];
+            /**
+             * @description The value of one unit of the shop's currency in this one.
+             * @example 0.94
+             */
+            rate?: string;
+            /** @description How converted prices end. */
+            rounding?: components["schemas"]["Rounding"];
+            /** @description Whether converted prices get the shop's sales. */
+            follows_sales?: boolean;
+            /**
+             * Format: int64
+             * @description Version: 1 for a new market. It rises with every change.
+             */
+            version?: number;
+        };
+        /** @description What a variant has of its own in one market. Amounts are in minor units of that market's currency. */
+        MarketEntry: {
+            /**
+             * Format: int64
+             * @description Price without a sale, 0 to 10^15. Without it, the shop's price is converted.
+             * @example 3500
+             */
+            regular_price?: number | null;
+            sale?: components["schemas"]["Sale"] | null;
+            /** @description Whether the variant is for sale in this market; the default is `true`. */
+            enabled?: boolean;
+            /**
+             * @description ISO 4217 code of the market's currency. Exports state it, and a write fails if it is wrong.
+             * @example USD
+             */
+            currency?: string | null;
+        };
+        /** @description Fields to change. Missing fields keep their values, and `null` clears one. */
+        MarketEntryPatch: {
+            /**
+             * Format: int64
+             * @description Price without a sale, 0 to 10^15. Without it, the shop's price is converted.
+             * @example 3500
+             */
+            regular_price?: number | null;
+            sale?: null | components["schemas"]["SalePatch"];
+            /** @description Whether the variant is for sale in this market; the default is `true`. */
+            enabled?: boolean;
+            /**
+             * @description ISO 4217 code of the market's currency. Exports state it, and a write fails if it is wrong.
+             * @example USD
+             */
+            currency?: string | null;
+        };
+        /** @description The writable fields of a market. A missing field keeps its value, and `null` removes it. */
+        MarketInput: {
+            /**
+             * @description Active ISO 4217 code. A new market needs it, and it cannot be changed.
+             * @example CHF
+             */
+            currency?: string;
+            /** @description Who can see its prices. A new market is a `draft` by default. */
+            status?: components["schemas"]["MarketStatus"];
+            /**
+             * @description The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up to 12 decimal places. Without a rate,
+             *     only variants that have their own price are for sale.
+             * @example 0.94
+             */
+            rate?: string | null;
+            rounding?: components["schemas"]["Rounding"] | null;
+            /** @description Whether converted prices get the shop's sales. A market with a `rate` needs it. */
+            follows_sales?: boolean | null;
+            /** @description Must be the key in the path, if it is sent. */
+            key?: string | null;
+            /**
+             * Format: int32
+             * @description Ignored, so that you can send back the response to a `GET`.
+             */
+            decimals?: number | null;
+            /**
+             * Format: int64
+             * @description Ignored too; the precondition is `If-Match`.
+             */
+            version?: number | null;
+        };
+        /** @description The markets that the caller can see. */
+        MarketList: {
+            /** @description At most 32 markets, ordered by key. */
+            items: components["schemas"]["Market"][];
+        };
+        /**
+         * @description Who can see a market's prices.
+         * @enum {string}
+         */
+        MarketStatus: "draft" | "private" | "public";
         /**
          * @description Format of the messages of a source.
          * @enum {string}
@@ -4919,7 +5088,7 @@ export interface components {
             /** @description Load of each class, the most important first. */
             load_shedding: components["schemas"]["ClassLoad"][];
         };
-        /** @description An amount in the shop's currency. */
+        /** @description An amount in the shop's currency, or in the requested market's. */
         Money: {
             /**
              * Format: int64
@@ -5299,7 +5468,7 @@ export interface components {
              */
             decimal: string;
             /**
-             * @description ISO 4217 code of the shop's currency.
+             * @description ISO 4217 code of the shop's currency, or of the requested market's.
              * @example EUR
              */
             currency: string;
@@ -5310,7 +5479,7 @@ export interface components {
         PriceChange: components["schemas"]["Money"] & {
             /**
              * Format: date-time
-             * @description Time of the edit, or of the start or end of a sale.
+             * @description Time of the edit, of the start or end of a sale, or of the change to the market.
              */
             changed_at: string;
         };
@@ -5337,7 +5506,7 @@ export interface components {
             min_decimal: string;
             /** @description Highest price as a decimal number. */
             max_decimal: string;
-            /** @description ISO 4217 code of the shop's currency. */
+            /** @description ISO 4217 code of the shop's currency, or of the requested market's. */
             currency: string;
         };
         /** @description Error in the format of RFC 9457. */
@@ -5461,6 +5630,11 @@ export interface components {
             regular_price?: number;
             sale?: components["schemas"]["Sale"] | null;
             /**
+             * @description Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
+             *     removes an entry.
+             */
+            markets?: components["schemas"]["ProductInputMarkets"];
+            /**
              * Format: int64
              * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
              * @example 2150
@@ -5485,6 +5659,9 @@ export interface components {
              */
             components?: components["schemas"]["Component"][] | null;
             stock?: components["schemas"]["VariantCount"];
+        };
+        ProductInputMarkets: {
+            [key: string]: components["schemas"]["MarketEntry"];
         };
         /** @description A product in a list. */
         ProductItem: components["schemas"]["ProductSummary"] & {
@@ -5621,6 +5798,8 @@ export interface components {
              */
             regular_price?: number;
             sale?: null | components["schemas"]["SalePatch"];
+            /** @description Entries to change, by the key of their market; `null` removes one. The others stay, even in a `PUT`. */
+            markets?: components["schemas"]["ProductPatchMarkets"];
             /**
              * Format: int64
              * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
@@ -5647,6 +5826,9 @@ export interface components {
             components?: components["schemas"]["Component"][] | null;
             stock?: components["schemas"]["VariantCount"];
         };
+        ProductPatchMarkets: {
+            [key: string]: null | components["schemas"]["MarketEntryPatch"];
+        };
         /**
          * @description Status of a product.
          * @enum {string}
@@ -5668,6 +5850,8 @@ export interface components {
             name: string;
             /** @description Status; only active products are public. */
             status: components["schemas"]["ProductStatus"];
+            /** @description Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved. */
+            market?: string;
             /** @description Keys of its categories. The first one is the main category. */
             categories: string[];
             /** @description The options that tell its variants apart, in order. */
@@ -6101,6 +6285,24 @@ export interface components {
              */
             overlap_seconds?: number | null;
         };
+        /**
+         * @description Price endings, such as 26.90 and 27.90. A regular price goes up to the next one and a sale price down, so that "20 % off" never
+         *     shrinks. A price that would move by more than 10 % stays as it is.
+         */
+        Rounding: {
+            /**
+             * Format: int32
+             * @description Distance between two prices in minor units, 1 to 10^9.
+             * @example 100
+             */
+            step: number;
+            /**
+             * Format: int32
+             * @description What remains of a price after the last full step. It must be below `step`, and the default is 0.
+             * @example 90
+             */
+            ending?: number;
+        };
         /** @description Result of a step. */
         RunbookResult: {
             /** @description Step. */
@@ -6186,7 +6388,7 @@ export interface components {
             items: components["schemas"]["Schedule"][];
         };
         /** @enum {string} */
-        Scope: "catalog:read" | "catalog:write" | "stock:read" | "stock:write" | "jobs:read" | "jobs:enqueue" | "jobs:work" | "jobs:admin" | "limits:check" | "limits:admin" | "changes:read" | "webhooks:admin" | "metrics:read" | "telemetry:write" | "telemetry:peer" | "ops";
+        Scope: "catalog:read" | "catalog:write" | "markets:read" | "stock:read" | "stock:write" | "jobs:read" | "jobs:enqueue" | "jobs:work" | "jobs:admin" | "limits:check" | "limits:admin" | "changes:read" | "webhooks:admin" | "metrics:read" | "telemetry:write" | "telemetry:peer" | "ops";
         /** @description A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants. */
         SearchItem: components["schemas"]["ProductItem"] & {
             /** @description Best availability among the matching variants. */
@@ -6270,7 +6472,7 @@ export interface components {
         /** @description The shop. */
         Shop: {
             /**
-             * @description ISO 4217 code of the currency of all prices; `null` until it is set here or by the first product.
+             * @description ISO 4217 code of the shop's own currency; `null` until it is set here or by the first product.
              * @example EUR
              */
             currency: string | null;
@@ -6389,7 +6591,7 @@ export interface components {
          * @description The reasons for leaving out a change.
          * @enum {string}
          */
-        SkippedChangeReason: "changed" | "missing" | "has_stock" | "sku_taken" | "slug_taken" | "expired" | "irreversible" | "failed" | "refused";
+        SkippedChangeReason: "changed" | "missing" | "has_stock" | "sku_taken" | "slug_taken" | "expired" | "irreversible" | "no_own_price" | "failed" | "refused";
         /** @description Job that was not changed. */
         SkippedJob: {
             /** Format: uuid */
@@ -6696,7 +6898,7 @@ export interface components {
          * @description Kind of the changed resource.
          * @enum {string}
          */
-        Topic: "product" | "stock" | "image" | "job" | "reservation" | "category" | "shortage" | "quantity";
+        Topic: "product" | "stock" | "image" | "job" | "reservation" | "category" | "shortage" | "quantity" | "market";
         /** @description A move of units from one location to another. */
         TransferInput: {
             /**
@@ -6772,6 +6974,8 @@ export interface components {
              * @description Id of its product.
              */
             product_id: string;
+            /** @description Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved. */
+            market?: string;
             /** @description Stock keeping unit, unique in the shop. */
             sku: string;
             /**
@@ -6806,6 +7010,13 @@ export interface components {
              *     been public since the start of those days. Only product pages, product lists and search results have it.
              */
             lowest_prior_price?: components["schemas"]["Money"];
+            /**
+             * @description Its own prices, and whether it is for sale, by the key of a market. Only callers with `catalog:write` get them, with `details=true`
+             *     or in an export.
+             */
+            markets?: {
+                [key: string]: components["schemas"]["MarketEntry"];
+            };
             /**
              * Format: int64
              * @description The shop's cost for one unit, in minor units. Only callers with `catalog:write` get it.
@@ -6884,6 +7095,11 @@ export interface components {
             regular_price: number;
             sale?: components["schemas"]["Sale"] | null;
             /**
+             * @description Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
+             *     removes an entry.
+             */
+            markets?: components["schemas"]["VariantInputMarkets"];
+            /**
              * Format: int64
              * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
              * @example 2150
@@ -6917,6 +7133,9 @@ export interface components {
         };
         VariantInputComponents: components["schemas"]["Component"][];
         VariantInputImageIds: string[];
+        VariantInputMarkets: {
+            [key: string]: components["schemas"]["MarketEntry"];
+        };
         /**
          * @example {
          *       "Size": "M"
@@ -6966,6 +7185,8 @@ export interface components {
              */
             regular_price?: number;
             sale?: null | components["schemas"]["SalePatch"];
+            /** @description Entries to change, by the key of their market; `null` removes one. The others stay, even in a `PUT`. */
+            markets?: components["schemas"]["VariantPatchMarkets"];
             /**
              * Format: int64
              * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
@@ -7011,6 +7232,9 @@ export interface components {
              * @description The variant's `version` as you have read it. The change fails with 412 if the variant has been edited since.
              */
             version?: number | null;
+        };
+        VariantPatchMarkets: {
+            [key: string]: null | components["schemas"]["MarketEntryPatch"];
         };
         /** @description The units of a variant at one location. */
         VariantStock: {
@@ -7185,6 +7409,15 @@ export interface components {
              */
             version: number;
         };
+        MarketWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+        };
         StockWebhookEventData: {
             /** @description Id, SKU or name of the resource. */
             key: string;
@@ -7297,6 +7530,20 @@ export interface components {
             datacontenttype: string;
             data: components["schemas"]["CategoryWebhookEventData"];
         };
+        MarketWebhookEvent: {
+            /** @enum {string} */
+            type: "market.updated";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["MarketWebhookEventData"];
+        };
         StockWebhookEvent: {
             /** @enum {string} */
             type: "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short";
@@ -7382,9 +7629,9 @@ export interface components {
             data: components["schemas"]["IncidentWebhookEventData"];
         };
         /** @description A CloudEvent that names a change. A newer server can send further types. */
-        WebhookEvent: components["schemas"]["NoticeWebhookEvent"] | components["schemas"]["ProductWebhookEvent"] | components["schemas"]["CategoryWebhookEvent"] | components["schemas"]["StockWebhookEvent"] | components["schemas"]["QuantityWebhookEvent"] | components["schemas"]["ImageWebhookEvent"] | components["schemas"]["ReservationWebhookEvent"] | components["schemas"]["JobWebhookEvent"] | components["schemas"]["IncidentWebhookEvent"];
+        WebhookEvent: components["schemas"]["NoticeWebhookEvent"] | components["schemas"]["ProductWebhookEvent"] | components["schemas"]["CategoryWebhookEvent"] | components["schemas"]["MarketWebhookEvent"] | components["schemas"]["StockWebhookEvent"] | components["schemas"]["QuantityWebhookEvent"] | components["schemas"]["ImageWebhookEvent"] | components["schemas"]["ReservationWebhookEvent"] | components["schemas"]["JobWebhookEvent"] | components["schemas"]["IncidentWebhookEvent"];
         /** @enum {string} */
-        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "stock.*" | "quantity.*" | "image.*" | "reservation.*" | "job.*" | "incident.*" | "feed.*" | "*";
+        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "market.*" | "stock.*" | "quantity.*" | "image.*" | "reservation.*" | "job.*" | "incident.*" | "feed.*" | "*";
         ProductFeedChange: {
             /** @enum {string} */
             topic: "product";
@@ -7542,6 +7789,23 @@ export interface components {
              * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
              */
             product_id?: string;
+        };
+        MarketFeedChange: {
+            /** @enum {string} */
+            topic: "market";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
         };
     };
     responses: never;
@@ -7717,6 +7981,12 @@ export type Location = components['schemas']['Location'];
 export type LocationInput = components['schemas']['LocationInput'];
 export type LocationLevel = components['schemas']['LocationLevel'];
 export type LocationList = components['schemas']['LocationList'];
+export type Market = components['schemas']['Market'];
+export type MarketEntry = components['schemas']['MarketEntry'];
+export type MarketEntryPatch = components['schemas']['MarketEntryPatch'];
+export type MarketInput = components['schemas']['MarketInput'];
+export type MarketList = components['schemas']['MarketList'];
+export type MarketStatus = components['schemas']['MarketStatus'];
 export type MessageFormat = components['schemas']['MessageFormat'];
 export type MitigationEnd = components['schemas']['MitigationEnd'];
 export type MitigationInput = components['schemas']['MitigationInput'];
@@ -7754,12 +8024,14 @@ export type Product = components['schemas']['Product'];
 export type ProductChange = components['schemas']['ProductChange'];
 export type ProductDetails = components['schemas']['ProductDetails'];
 export type ProductInput = components['schemas']['ProductInput'];
+export type ProductInputMarkets = components['schemas']['ProductInputMarkets'];
 export type ProductItem = components['schemas']['ProductItem'];
 export type ProductLink = components['schemas']['ProductLink'];
 export type ProductList = components['schemas']['ProductList'];
 export type ProductOption = components['schemas']['ProductOption'];
 export type ProductPage = components['schemas']['ProductPage'];
 export type ProductPatch = components['schemas']['ProductPatch'];
+export type ProductPatchMarkets = components['schemas']['ProductPatchMarkets'];
 export type ProductStatus = components['schemas']['ProductStatus'];
 export type ProductSummary = components['schemas']['ProductSummary'];
 export type Progress = components['schemas']['Progress'];
@@ -7790,6 +8062,7 @@ export type RetryInput = components['schemas']['RetryInput'];
 export type RetrySelection = components['schemas']['RetrySelection'];
 export type ReturnInput = components['schemas']['ReturnInput'];
 export type RotationInput = components['schemas']['RotationInput'];
+export type Rounding = components['schemas']['Rounding'];
 export type RunbookResult = components['schemas']['RunbookResult'];
 export type RunbookStep = components['schemas']['RunbookStep'];
 export type Sale = components['schemas']['Sale'];
@@ -7842,10 +8115,12 @@ export type VariantCount = components['schemas']['VariantCount'];
 export type VariantInput = components['schemas']['VariantInput'];
 export type VariantInputComponents = components['schemas']['VariantInputComponents'];
 export type VariantInputImageIds = components['schemas']['VariantInputImageIds'];
+export type VariantInputMarkets = components['schemas']['VariantInputMarkets'];
 export type VariantInputOptions = components['schemas']['VariantInputOptions'];
 export type VariantItem = components['schemas']['VariantItem'];
 export type VariantList = components['schemas']['VariantList'];
 export type VariantPatch = components['schemas']['VariantPatch'];
+export type VariantPatchMarkets = components['schemas']['VariantPatchMarkets'];
 export type VariantStock = components['schemas']['VariantStock'];
 export type Webhook = components['schemas']['Webhook'];
 export type WebhookInput = components['schemas']['WebhookInput'];
@@ -7856,6 +8131,7 @@ export type CountReport = components['schemas']['CountReport'];
 export type ImportReport = components['schemas']['ImportReport'];
 export type ProductWebhookEventData = components['schemas']['ProductWebhookEventData'];
 export type CategoryWebhookEventData = components['schemas']['CategoryWebhookEventData'];
+export type MarketWebhookEventData = components['schemas']['MarketWebhookEventData'];
 export type StockWebhookEventData = components['schemas']['StockWebhookEventData'];
 export type QuantityWebhookEventData = components['schemas']['QuantityWebhookEventData'];
 export type ImageWebhookEventData = components['schemas']['ImageWebhookEventData'];
@@ -7865,6 +8141,7 @@ export type IncidentWebhookEventData = components['schemas']['IncidentWebhookEve
 export type NoticeWebhookEvent = components['schemas']['NoticeWebhookEvent'];
 export type ProductWebhookEvent = components['schemas']['ProductWebhookEvent'];
 export type CategoryWebhookEvent = components['schemas']['CategoryWebhookEvent'];
+export type MarketWebhookEvent = components['schemas']['MarketWebhookEvent'];
 export type StockWebhookEvent = components['schemas']['StockWebhookEvent'];
 export type QuantityWebhookEvent = components['schemas']['QuantityWebhookEvent'];
 export type ImageWebhookEvent = components['schemas']['ImageWebhookEvent'];
@@ -7881,6 +8158,7 @@ export type ReservationFeedChange = components['schemas']['ReservationFeedChange
 export type CategoryFeedChange = components['schemas']['CategoryFeedChange'];
 export type ShortageFeedChange = components['schemas']['ShortageFeedChange'];
 export type QuantityFeedChange = components['schemas']['QuantityFeedChange'];
+export type MarketFeedChange = components['schemas']['MarketFeedChange'];
 export type $defs = Record<string, never>;
 export interface operations {
     get_health: {
@@ -9177,6 +9455,8 @@ export interface operations {
                 details?: boolean;
                 /** @description Code of a public location. `availability` and `can_order` then refer to a cart that is restricted to it, and so cannot backorder */
                 location?: string;
+                /** @description Key of a market. Prices are then in its currency, and variants that are not for sale there are left out */
+                market?: string;
             };
             header?: never;
             path?: never;
@@ -9193,7 +9473,7 @@ export interface operations {
                     "application/json": components["schemas"]["OfferList"];
                 };
             };
-            /** @description Invalid request (`bad-request`) */
+            /** @description Unknown market (`unknown-market`); Invalid request (`bad-request`) */
             400: {
                 headers: {
                     [name: string]: unknown;
@@ -10135,7 +10415,7 @@ export interface operations {
                 after: string;
                 /**
                  * @description One or more topics; by default, all that the caller may read, except `quantity`. `stock`, `shortage` and `quantity` also require
-                 *     the scope `stock:read`, `category` requires `catalog:write`, and `job` requires credentials for all queues.
+                 *     the scope `stock:read`, `category` and `market` require `catalog:write`, and `job` requires credentials for all queues.
                  */
                 topic?: components["schemas"]["Topic"][];
                 /** @description Maximum time to wait for a change; default 20. The response can be empty even before this time is over. */
@@ -15289,6 +15569,395 @@ export interface operations {
             };
         };
     };
+    list_markets: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The markets */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MarketList"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_market: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Key of the market
+                 * @example ch
+                 */
+                key: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The market */
+            200: {
+                headers: {
+                    /** @description Its version, for `If-Match` */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Market"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    put_market: {
+        parameters: {
+            query?: {
+                /** @description Confirms that the rate of a private or public market is removed, or changes by more than 20 % */
+                force?: boolean;
+            };
+            header?: {
+                /** @description `ETag` of the version to change */
+                "If-Match"?: string | null;
+            };
+            path: {
+                /**
+                 * @description Key of the market
+                 * @example ch
+                 */
+                key: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["MarketInput"];
+            };
+        };
+        responses: {
+            /** @description Updated market */
+            200: {
+                headers: {
+                    /** @description Its version, for `If-Match` */
+                    ETag?: string;
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Market"];
+                };
+            };
+            /** @description New market */
+            201: {
+                headers: {
+                    /** @description Its version, for `If-Match` */
+                    ETag?: string;
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Market"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate change too large (`rate-change-too-large`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description If-Match header required (`precondition-required`) */
+            428: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     list_mitigation_history: {
         parameters: {
             query?: {
@@ -16673,8 +17342,8 @@ export interface operations {
                 /** @description Sort order; default `newest` */
                 sort?: "newest" | "name" | "-name" | "popular";
                 /**
-                 * @description Whether to add each product's `private_attributes` and all its `variants`, with their availability and, with `stock:read`, their
-                 *     `locations`. Requires `catalog:write`, and bypasses all caches
+                 * @description Whether to add each product's `private_attributes` and all its `variants`, with their `markets`, their availability and, with
+                 *     `stock:read`, their `locations`. Requires `catalog:write`, and bypasses all caches
                  */
                 details?: boolean;
             };
@@ -16915,8 +17584,13 @@ export interface operations {
     get_product: {
         parameters: {
             query?: {
-                /** @description Whether to read from the database and, with `stock:read`, to add each variant's `locations`. Requires `catalog:write` */
+                /**
+                 * @description Whether to read from the database, and to add each variant's `markets` and, with `stock:read`, its `locations`. Requires
+                 *     `catalog:write`
+                 */
                 details?: boolean;
+                /** @description Key of a market. The page then has that market's prices and only the variants that are for sale there, without private fields */
+                market?: string;
             };
             header?: {
                 /** @description Entity tags of cached versions */
@@ -16961,7 +17635,7 @@ export interface operations {
                 };
                 content?: never;
             };
-            /** @description Invalid request (`bad-request`) */
+            /** @description Unknown market (`unknown-market`); Invalid request (`bad-request`) */
             400: {
                 headers: {
                     [name: string]: unknown;
@@ -17798,6 +18472,8 @@ export interface operations {
             query?: {
                 /** @description Maximum number of products; default 8 */
                 limit?: number;
+                /** @description Key of a market. The list then has only what is for sale there, at its prices */
+                market?: string;
             };
             header?: never;
             path: {
@@ -17821,7 +18497,7 @@ export interface operations {
                     "application/json": components["schemas"]["RelatedProducts"];
                 };
             };
-            /** @description Invalid request (`bad-request`) */
+            /** @description Unknown market (`unknown-market`); Invalid request (`bad-request`) */
             400: {
                 headers: {
                     [name: string]: unknown;
@@ -20340,7 +21016,7 @@ export interface operations {
                 limit?: number;
                 /** @description Number of items to skip, for page numbers */
                 offset?: number;
-                /** @description `next_cursor` of the previous page; requires the same text, filters and order */
+                /** @description `next_cursor` of the previous page; requires the same text, filters, order and market */
                 cursor?: string;
                 /** @description With `true`, only variants whose sale is in effect. With `false`, only those at their regular price */
                 on_sale?: boolean;
@@ -20350,6 +21026,8 @@ export interface operations {
                 attribute_max?: string[];
                 /** @description A category's `rule` as JSON, to preview the products that it would add. Requires `catalog:write` */
                 rule?: string;
+                /** @description Key of a market. Only what is for sale there is found, and all prices are in its currency, including `price_min` and `price_max` */
+                market?: string;
             };
             header?: never;
             path?: never;
@@ -20372,7 +21050,7 @@ export interface operations {
                     "application/json": components["schemas"]["SearchPage"];
                 };
             };
-            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            /** @description Invalid cursor (`invalid-cursor`); Unknown market (`unknown-market`); Invalid request (`bad-request`) */
             400: {
                 headers: {
                     [name: string]: unknown;
@@ -22934,6 +23612,8 @@ export interface operations {
                 limit?: number;
                 /** @description `next_cursor` of the previous page */
                 cursor?: string;
+                /** @description Whether to add each variant's `markets`. Requires `catalog:write` */
+                details?: boolean;
             };
             header?: never;
             path?: never;
@@ -23030,7 +23710,10 @@ export interface operations {
     };
     get_variant: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Whether to add the variant's `markets`. Requires `catalog:write` */
+                details?: boolean;
+            };
             header?: {
                 /** @description Entity tags of cached versions */
                 "If-None-Match"?: string | null;
@@ -23157,7 +23840,10 @@ export interface operations {
     };
     put_variant: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Whether the response includes the variant's `markets` */
+                details?: boolean;
+            };
             header: {
                 /** @description `ETag` of the version to change, or `*` for any version */
                 "If-Match": string;
@@ -23467,7 +24153,10 @@ export interface operations {
     };
     update_variant: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Whether the response includes the variant's `markets` */
+                details?: boolean;
+            };
             header: {
                 /** @description `ETag` of the version to change, or `*` for any version */
                 "If-Match": string;
@@ -23637,6 +24326,8 @@ export interface operations {
     list_price_changes: {
         parameters: {
             query?: {
+                /** @description Key of a market, to list the prices there in its currency */
+                market?: string;
                 /** @description `next_cursor` of the previous page */
                 cursor?: string;
             };
@@ -23658,7 +24349,7 @@ export interface operations {
                     "application/json": components["schemas"]["PriceHistory"];
                 };
             };
-            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            /** @description Invalid cursor (`invalid-cursor`); Unknown market (`unknown-market`); Invalid request (`bad-request`) */
             400: {
                 headers: {
                     [name: string]: unknown;
