@@ -74,8 +74,8 @@ public class Updates {
         check("put_product", page, () -> catalog.putProduct("tent", "*", new ProductPatch().name("Dome")), "/name");
         var patch = new ProductPatch().addVariantsItem(new VariantPatch().sku("TENT").cost(400L));
         check("update_product", page, () -> catalog.updateProduct("tent", "*", patch), "/variants/0/cost");
-        check("put_variant", page, () -> catalog.putVariant(variant, "*", new VariantPatch().cost(500L)), "/variants/0/cost");
-        check("update_variant", page, () -> catalog.updateVariant(variant, "*", new VariantPatch().cost(600L)), "/variants/0/cost");
+        check("put_variant", page, () -> catalog.putVariant(variant, "*", new VariantPatch().cost(500L), null), "/variants/0/cost");
+        check("update_variant", page, () -> catalog.updateVariant(variant, "*", new VariantPatch().cost(600L), null), "/variants/0/cost");
 
         var category = "/v1/categories/camping?details=true";
         send("PUT", category, "{'description': 'Outdoors', 'rule': {'all': ['on_sale=true']}, 'featured': ['%s']}"
