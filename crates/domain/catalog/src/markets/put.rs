@@ -157,7 +157,7 @@ fn check_fields(fields: &MarketFields, stored: Option<&MarketFields>) -> Result<
     let mut errors = Vec::new();
     match stored {
         None if !currency::is_known(&fields.currency) => {
-            reject(&mut errors, "/currency", currency::UNKNOWN)
+            reject(&mut errors, "/currency", currency::UNKNOWN);
         }
         Some(stored) if stored.currency != fields.currency => {
             let message = format!(

@@ -338,3 +338,14 @@ async fn an_entry_that_is_sent_back_can_have_unknown_fields() {
     );
     assert_eq!(shop.stored().await["market"]["regular_price"], 7);
 }
+
+#[tokio::test]
+async fn the_variant_routes_still_ignore_unknown_parameters() {
+    let shop = Shop::start().await;
+    let path = format!("{}?cache_buster=1", shop.variant);
+    let variant = shop.get(&path).await;
+    shop.send(Method::PUT, &path, variant).ok().await;
+    shop.send(Method::PATCH, &path, json!({"cost": 1}))
+        .ok()
+        .await;
+}

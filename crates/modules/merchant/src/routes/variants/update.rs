@@ -29,7 +29,11 @@ pub(crate) struct WriteQuery {
     details: bool,
 }
 
-impl QueryParameters for WriteQuery {}
+impl QueryParameters for WriteQuery {
+    fn ignores(name: &str) -> bool {
+        name != "details"
+    }
+}
 
 /// Update a variant
 ///

@@ -57,7 +57,11 @@ pub(crate) struct VariantQuery {
     details: bool,
 }
 
-impl QueryParameters for VariantQuery {}
+impl QueryParameters for VariantQuery {
+    fn ignores(name: &str) -> bool {
+        name != "details"
+    }
+}
 
 /// Get a variant
 ///
