@@ -1,4 +1,5 @@
 // Regenerates the screenshots in docs/images from a demo, in about three minutes. CONTRIBUTING.md has the command.
+// Arguments: the server's binary, and optionally the names of some of the `SCENES`.
 const { spawn } = require("node:child_process");
 const fs = require("node:fs");
 const os = require("node:os");
@@ -22,9 +23,8 @@ async function capture(page, name, viewport) {
   saveImage(name, await page.screenshot());
 }
 
-async function takeAll(user) {
+async function tour(user) {
   const { page } = user;
-  await user.signIn();
   await user.press("Start the tour");
   await user.reach("You mitigate");
   // A person reads the finding first, which also keeps the marks in the charts apart.
@@ -41,7 +41,10 @@ async function takeAll(user) {
   await user.open(report.slice("#/".length));
   await user.sees("Investigation");
   await capture(page, "console-incident.png", { width: 1360, height: 1000 });
+}
 
+async function catalog(user) {
+  const { page } = user;
   await user.link("Catalog").click();
   await page.locator(".sheet img").first().waitFor();
   await capture(page, "console-catalog.png", { width: 1360, height: 880 });
@@ -52,8 +55,11 @@ async function takeAll(user) {
     await page.getByRole("row").nth(row).getByRole("checkbox").check();
   await user.press("All variants");
   await capture(page, "console-table.png", { width: 1360, height: 800 });
+}
 
-  await user.link("New product").click();
+async function product(user) {
+  const { page } = user;
+  await user.open("catalog/new");
   await user.fill({
     Name: "Linen shirt",
     "Regular price": "49.50",
@@ -68,6 +74,48 @@ async function takeAll(user) {
   await page.evaluate(() => scrollTo(0, 0));
   await capture(page, "console-product.png", { width: 1360, height: 1400 });
   await user.answers("accept", () => user.link("Overview").click());
+}
+
+async function market(user) {
+  const { page } = user;
+  await user.api("PUT", "/v1/markets/ch", {
+    currency: "CHF",
+    status: "public",
+    rate: "0.94",
+    rounding: { step: 100, ending: 90 },
+    follows_sales: true,
+  });
+  const sizes = {
+    S: { sale: { price: 1900 } },
+    M: {},
+    L: { markets: { ch: { regular_price: 3200 } } },
+    XL: { markets: { ch: { enabled: false } } },
+  };
+  const { id } = await user.api("POST", "/v1/products", {
+    name: "Linen shirt",
+    status: "active",
+    options: [{ name: "Size", values: Object.keys(sizes) }],
+    variants: Object.entries(sizes).map(([Size, fields]) => ({
+      sku: `LINEN-${Size}`,
+      options: { Size },
+      regular_price: 2900,
+      ...fields,
+    })),
+  });
+  await page.setViewportSize({ width: 1360, height: 2400 });
+  await user.open(`catalog/${id}`);
+  await page.getByPlaceholder("16.90").waitFor();
+  saveImage("console-market.png", await page.locator(".markets").screenshot());
+}
+
+/** The market comes last, because it adds controls to the other screens. */
+const SCENES = { tour, catalog, product, market };
+
+async function takeAll(user) {
+  const names = process.argv.slice(3);
+  await user.signIn();
+  for (const name of names.length > 0 ? names : Object.keys(SCENES))
+    await SCENES[name](user);
 }
 
 async function main() {
