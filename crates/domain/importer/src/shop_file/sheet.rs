@@ -159,6 +159,16 @@ impl<R: Read + Seek> Sheet<R> {
         self.table.columns.has_products()
     }
 
+    /// Whether a column `market` seems to say where each row applies. Ignoring it would save yen as the shop's euros.
+    fn has_unread_market(&self) -> bool {
+        let columns = &self.table.columns;
+        columns
+            .headers
+            .iter()
+            .zip(&columns.stated)
+            .any(|(header, field)| field.is_none() && header.eq_ignore_ascii_case("market"))
+    }
+
     /// Passes the draft of each product to `batcher`, in the order of their first rows.
     pub(crate) async fn read(
         mut self,
@@ -173,6 +183,16 @@ impl<R: Read + Seek> Sheet<R> {
             let is_used = |column: &String| column != "id" && column != "version";
             let keep = |column: &String| Some(column.clone()).filter(is_used).unwrap_or_default();
             self.columns = self.columns.iter().map(keep).collect();
+        }
+        if self.has_unread_market()
+            && !catalog
+                .markets()
+                .await
+                .map_err(CatalogError::from)?
+                .is_empty()
+        {
+            let reason = "a column cannot choose the market of a row: use columns such as `regular_price:us`, or map `market` to `ignore`";
+            return Err(ImportFailure::Options(reason.to_owned()));
         }
         let markets = named_markets(&self.columns, &catalog).await?;
         let entries = self.index(&catalog, seen, &batcher).await?;

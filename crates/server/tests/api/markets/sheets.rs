@@ -109,7 +109,15 @@ async fn wrong_cells_and_unknown_markets_change_nothing(shop: Shop) {
             .contains("the market `uk`, which does not exist"),
         "{report:?}"
     );
+    let in_yen = "sku,regular_price,Market\na,4742,jp\n";
+    let report = try_import(&shop, "", in_yen).await;
+    assert!(
+        report[0].to_string().contains("cannot choose the market"),
+        "{report:?}"
+    );
     assert_eq!(shop.last_action().await, last_action);
+    let report = try_import(&shop, "?map=Market=ignore", in_yen).await;
+    assert_eq!(report[0]["summary"]["updated"], 1, "{report:?}");
 }
 
 async fn a_dry_run_shows_each_amount_in_its_own_currency(shop: Shop) {
