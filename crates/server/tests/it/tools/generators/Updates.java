@@ -75,13 +75,13 @@ public class Updates {
         var patch = new ProductPatch().addVariantsItem(new VariantPatch().sku("TENT").cost(400L));
         check("update_product", page, () -> catalog.updateProduct("tent", "*", patch), "/variants/0/cost");
         check("put_variant", page, () -> catalog.putVariant(variant, "*", new VariantPatch().cost(500L), null), "/variants/0/cost");
-        check("update_variant", page, () -> catalog.updateVariant(variant, "*", new VariantPatch().cost(600L), null), "/variants/0/cost");
+        check("update_variant", page, () -> catalog.updateVariant(variant, "*", null, new VariantPatch().cost(600L)), "/variants/0/cost");
 
         var category = "/v1/categories/camping?details=true";
         send("PUT", category, "{'description': 'Outdoors', 'rule': {'all': ['on_sale=true']}, 'featured': ['%s']}"
                 .formatted(leaves(product).get("/id")));
         check("put_category", category, () -> catalog.putCategory("camping", new CategoryInput().name("Camp"), null), "/name");
-        check("update_category", category, () -> catalog.updateCategory("camping", new CategoryInput().name("Tents"), null), "/name");
+        check("update_category", category, () -> catalog.updateCategory("camping", null, new CategoryInput().name("Tents")), "/name");
 
         send("PUT", "/v1/markets/ch", "{'currency': 'CHF', 'status': 'public', 'rate': '0.94', 'follows_sales': true}");
         check("put_market", "/v1/markets/ch", () -> catalog.putMarket("ch", new MarketInput().rate("0.95"), null, "*"), "/rate");
@@ -101,7 +101,7 @@ public class Updates {
 
         send("PATCH", "/v1/stock/PEG", "{'low_stock': 4}");
         var backorders = new StockPatch().backorderLimit(5L);
-        check("update_stock", "/v1/stock/PEG", () -> stock.updateStock("PEG", "*", backorders), "/backorder_limit");
+        check("update_stock", "/v1/stock/PEG", () -> stock.updateStock("PEG", "*", backorders), "/backorder_limit", "/offerable");
 
         var cart = send("POST", "/v1/reservations", "{'lines': [{'sku': 'PEG', 'quantity': 2}], 'locations': ['default']}");
         var id = UUID.fromString(leaves(cart).get("/id"));
@@ -161,6 +161,11 @@ public class Updates {
         var completion = new Completion().id(job.getId()).attempt(job.getAttempt()).lease(job.getLease());
         var completed = jobs.completeJobs(new CompletionsInput().addJobsItem(completion)).getResults().get(0).getCompletedJob();
         assertEquals("the completed job", enqueued.getId(), completed.getId());
+
+        // All fields of a rate are required, so there are none to keep.
+        var rate = new QueueRate().rate(new JobRate().tokens(2).periodSeconds(1L)).burst(3);
+        assertEquals("the queue's burst", 3, jobs.putQueueRate("reports", rate).getBurst());
+        System.out.println("put_queue_rate");
     }
 
     private static void operations() throws Exception {
