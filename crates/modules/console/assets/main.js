@@ -18,6 +18,7 @@ import {
 } from "./lib/api.js";
 import { fill, h, icon } from "./lib/dom.js";
 import { hasInput, mayDiscard } from "./lib/forms.js";
+import { languages, loadLanguages } from "./lib/languages.js";
 import { downloaded, href, needsReload, View } from "./lib/router.js";
 import {
   button,
@@ -34,6 +35,7 @@ import {
  * @property {import("./lib/dom.js").Icon} name The first segment of its URLs.
  * @property {string} title
  * @property {Schemas["Scope"][]} scopes
+ * @property {() => boolean} [isUnused] Keeps it out of the sidebar.
  * @property {() => Promise<{ render(view: View): Child | Promise<Child> }>} load
  */
 
@@ -57,6 +59,13 @@ const SCREENS = [
     title: "Categories",
     scopes: ["catalog:write"],
     load: () => import("./screens/categories.js"),
+  },
+  {
+    name: "translations",
+    title: "Translations",
+    scopes: ["catalog:write"],
+    isUnused: () => languages.length === 0,
+    load: () => import("./screens/translations.js"),
   },
   {
     name: "search",
@@ -255,10 +264,18 @@ async function leave() {
   return show();
 }
 
+/** No screen waits for this or fails with it, because an operator needs the console most while the catalog is unavailable. */
+async function offerTranslations() {
+  await loadLanguages().catch(() => {});
+  if (languages.length > 0) renderSidebar(current);
+}
+
 /** @param {View} view */
 function renderSidebar(view) {
+  if (JSON.stringify(caller) !== shownCaller) offerTranslations();
   shownCaller = JSON.stringify(caller);
-  const links = openScreens().map(({ name, title }) =>
+  const screens = openScreens().filter(({ isUnused }) => !isUnused?.());
+  const links = screens.map(({ name, title }) =>
     h(
       "a",
       { href: href([name]), "aria-current": name === view.screen && "page" },

@@ -58,6 +58,23 @@ function build(element, attributes, children) {
   return element;
 }
 
+/** Returns "s" for Ctrl+S, or for Cmd+S on a Mac, and "" for a key without that modifier. @param {KeyboardEvent} event */
+export function shortcutLetter({
+  key,
+  code,
+  ctrlKey,
+  metaKey,
+  altKey,
+  shiftKey,
+}) {
+  // On a Mac, Ctrl+B moves the cursor.
+  const hasModifier = navigator.userAgent.includes("Mac") ? metaKey : ctrlKey;
+  if (!hasModifier || altKey || shiftKey) return "";
+  // A Greek or Cyrillic layout has no "b", so the key's position decides.
+  const letter = /^\p{ASCII}/u.test(key) ? key : code.replace("Key", "");
+  return letter.toLowerCase();
+}
+
 /** Outlines on a grid of 16 by 16. */
 const ICONS = {
   overview: "M1.5 8.5h3l2-5.5 3 10 2-4.5h3",
@@ -70,6 +87,8 @@ const ICONS = {
   incidents: "M8 2l6.5 11.5h-13zM8 6.5v3M8 11.5v.1",
   settings: "M2 4.5h7M12 4.5h2M2 11.5h2M7 11.5h7M10.5 2.5v4M5.5 9.5v4",
   categories: "M2 2.5h5v3H2zM9 6.5h5v3H9zM9 11.5h5v3H9zM4.5 5.5V13H9M4.5 8H9",
+  translations:
+    "M14 8A6 6 0 1 1 2 8a6 6 0 0 1 12 0M2 8h12M8 2c-3.3 3-3.3 9 0 12 3.3-3 3.3-9 0-12",
   grid: "M2.5 2.5h4v4h-4zM9.5 2.5h4v4h-4zM2.5 9.5h4v4h-4zM9.5 9.5h4v4h-4z",
   table: "M2 3h12v10H2zM2 6.5h12M2 9.75h12M6 3v10",
   grip: "M6 4h.1M10 4h.1M6 8h.1M10 8h.1M6 12h.1M10 12h.1",

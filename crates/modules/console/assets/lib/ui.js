@@ -295,12 +295,15 @@ export function table(columns, rows, whenEmpty) {
 }
 
 /** Creates a region with keyset pagination. `restart` returns to the first page, for a changed filter. With `remember`, the back
- * button of the browser returns to the same page.
+ * button of the browser returns to the same page. `mayTurn` runs before the user goes to another page, and `onTurn` after it.
  * @template {{ items: unknown[], next_cursor?: string | null }} Page
  * @param {View} view
  * @param {{ load(cursor: string | undefined, signal: AbortSignal): Promise<Page>, render(page: Page): Child, every?: number,
- *   paused?: () => boolean, remember?: boolean }} options */
-export function paged(view, { load, render, every, paused, remember }) {
+ *   paused?: () => boolean, remember?: boolean, mayTurn?: () => boolean, onTurn?: () => void }} options */
+export function paged(
+  view,
+  { load, render, every, paused, remember, mayTurn, onTurn },
+) {
   /** @type {string[]} The cursors that led to the current page. */
   let trail = (remember && history.state) || [];
   /** @param {string[]} cursors */
@@ -312,6 +315,12 @@ export function paged(view, { load, render, every, paused, remember }) {
     // A list that starts on the first screen is shown with its heading and filters.
     const start = top + scrollY;
     if (top < 0) window.scrollTo(0, start < innerHeight ? 0 : start);
+  }
+  /** @param {string[]} cursors */
+  async function turnByUser(cursors) {
+    if (mayTurn && !mayTurn()) return;
+    await turn(cursors);
+    onTurn?.();
   }
   /** A page of a bounded scan can be short or empty although more follow, so this looks a few pages further.
    * @param {AbortSignal} signal */
@@ -332,11 +341,11 @@ export function paged(view, { load, render, every, paused, remember }) {
     const next = page.next_cursor;
     const pager = [
       h("span", { class: "muted grow" }, `Page ${trail.length + 1}`),
-      button("Previous", () => turn(trail.slice(0, -1)), {
+      button("Previous", () => turnByUser(trail.slice(0, -1)), {
         small: true,
         disabled: trail.length === 0,
       }),
-      button("Next", () => next && turn([...trail, next]), {
+      button("Next", () => next && turnByUser([...trail, next]), {
         small: true,
         disabled: !next,
       }),

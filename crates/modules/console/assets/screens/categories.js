@@ -2,6 +2,7 @@
 import { Problem } from "../lib/api.js";
 import { fill, h, icon } from "../lib/dom.js";
 import { input } from "../lib/forms.js";
+import { languages, loadLanguages } from "../lib/languages.js";
 import { href } from "../lib/router.js";
 import { loadShop } from "../lib/shop.js";
 import { badge, button, empty, linkButton, page, tabs } from "../lib/ui.js";
@@ -15,6 +16,7 @@ import { Item, productLists } from "./categories/products.js";
 import { ruleEditor } from "./categories/rule.js";
 import { dropTarget } from "./categories/sortable.js";
 import { MAX_SIBLINGS, subcategories } from "./categories/subcategories.js";
+import { translationForm } from "./categories/translations.js";
 
 /** @typedef {Schemas["Category"]} Category */
 
@@ -23,6 +25,7 @@ export async function render(view) {
   const [tree] = await Promise.all([
     Tree.load(view.signal),
     loadShop(view.signal),
+    loadLanguages(view.signal),
   ]);
   const [key = null] = view.path;
   const category = tree.byKey.get(key ?? "");
@@ -45,6 +48,7 @@ export async function render(view) {
     "": "Products",
     rule: "Rule",
     ...(tree.byParent.has(key) && { subcategories: "Subcategories" }),
+    ...(languages.length > 0 && { translations: "Translations" }),
   };
   const tab =
     Object.keys(labels).find((name) => name === view.query.get("tab")) ?? "";
@@ -53,6 +57,12 @@ export async function render(view) {
       ? await productLists(view, tree, category)
       : undefined;
   const navigation = treeNavigation(tree, key, products?.askToMove);
+  function tabContent() {
+    if (category && tab === "rule") return ruleEditor(view, tree, category);
+    if (category && tab === "translations")
+      return translationForm(view, category);
+    return products?.cards ?? subcategories(tree, key, navigation.update);
+  }
   const content = h(
     "div",
     { class: `category-layout ${category ? "inside" : ""}` },
@@ -68,9 +78,7 @@ export async function render(view) {
             name === tab,
           ]),
         ),
-      category && tab === "rule"
-        ? ruleEditor(view, tree, category)
-        : (products?.cards ?? subcategories(tree, key, navigation.update)),
+      tabContent(),
     ),
   );
   if (!category)

@@ -2,8 +2,9 @@
 import { api, etagOf, hasStatus, Problem } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { number } from "../lib/format.js";
-import { field, formDialog } from "../lib/forms.js";
-import { href } from "../lib/router.js";
+import { field, formDialog, select } from "../lib/forms.js";
+import { languageChoices, languages, loadLanguages } from "../lib/languages.js";
+import { go, href } from "../lib/router.js";
 import {
   badge,
   button,
@@ -18,21 +19,39 @@ import {
 } from "../lib/ui.js";
 
 /** @typedef {Schemas["SearchMiss"]} Miss */
+/** @typedef {string | null} Locale A language's tag, or `null` for the original. */
 
 /** @param {View} view */
 export async function render(view) {
   const showsSynonyms = view.path[0] === "synonyms";
+  const locale = view.query.get("locale");
+  const [list] = await Promise.all([
+    showsSynonyms ? synonymList(view, locale) : missList(view, locale),
+    loadLanguages(view.signal),
+  ]);
   return page(
     {
       title: "Search",
       subtitle:
         "See what shoppers do not find, and teach the search their words.",
+      actions:
+        languages.length > 0 &&
+        select(
+          "locale",
+          { "": "Original language", ...languageChoices() },
+          locale,
+          {
+            "aria-label": "Language",
+            onchange: ({ target }) =>
+              go(["search", ...view.path], { locale: target.value }),
+          },
+        ),
     },
     tabs([
-      ["Missed searches", href(["search"]), !showsSynonyms],
-      ["Synonyms", href(["search", "synonyms"]), showsSynonyms],
+      ["Missed searches", href(["search"], { locale }), !showsSynonyms],
+      ["Synonyms", href(["search", "synonyms"], { locale }), showsSynonyms],
     ]),
-    await (showsSynonyms ? synonymList(view) : missList(view)),
+    list,
   );
 }
 
@@ -43,9 +62,12 @@ const actionButton = (view, label, action) =>
     small: true,
   });
 
-/** @param {View} view */
-async function missList(view) {
-  const { items } = await api.get("/v1/search/misses", { signal: view.signal });
+/** @param {View} view @param {Locale} locale */
+async function missList(view, locale) {
+  const { items } = await api.get("/v1/search/misses", {
+    query: { locale },
+    signal: view.signal,
+  });
   /** @type {Columns<Miss>} */
   const columns = [
     { title: "Search", kind: "wide", cell: ({ q }) => q },
@@ -62,8 +84,8 @@ async function missList(view) {
       title: "Actions",
       kind: "actions",
       cell: (miss) => [
-        actionButton(view, "Dismiss", () => dismiss(miss)),
-        actionButton(view, "Add synonyms", () => fix(miss)),
+        actionButton(view, "Dismiss", () => dismiss(locale, miss)),
+        actionButton(view, "Add synonyms", () => fix(locale, miss)),
       ],
     },
   ];
@@ -78,19 +100,21 @@ async function missList(view) {
   );
 }
 
-/** @param {Miss} miss */
-const dismiss = ({ q }) => api.delete("/v1/search/misses", { query: { q } });
+/** @param {Locale} locale @param {Miss} miss */
+const dismiss = (locale, { q }) =>
+  api.delete("/v1/search/misses", { query: { q, locale } });
 
-/** @param {Miss} miss */
-async function fix(miss) {
-  const isSaved = await edit([miss.dropped_words.join(" ") || miss.q]);
-  if (isSaved) await dismiss(miss).catch(toastError);
+/** @param {Locale} locale @param {Miss} miss */
+async function fix(locale, miss) {
+  const isSaved = await edit(locale, [miss.dropped_words.join(" ") || miss.q]);
+  if (isSaved) await dismiss(locale, miss).catch(toastError);
   return isSaved;
 }
 
-/** @param {View} view */
-async function synonymList(view) {
+/** @param {View} view @param {Locale} locale */
+async function synonymList(view, locale) {
   const { groups } = await api.get("/v1/search/synonyms", {
+    query: { locale },
     signal: view.signal,
   });
   /** @type {Columns<string[]>} */
@@ -100,8 +124,8 @@ async function synonymList(view) {
       title: "Actions",
       kind: "actions",
       cell: (group) => [
-        actionButton(view, "Delete", () => remove(group)),
-        actionButton(view, "Edit", () => edit(group, group)),
+        actionButton(view, "Delete", () => remove(locale, group)),
+        actionButton(view, "Edit", () => edit(locale, group, group)),
       ],
     },
   ];
@@ -111,22 +135,23 @@ async function synonymList(view) {
     {
       title: "Words that mean the same",
       subtitle: "A search for one of them also finds the others.",
-      actions: actionButton(view, "Add synonyms", () => edit([])),
+      actions: actionButton(view, "Add synonyms", () => edit(locale, [])),
     },
     h("div", { class: "region" }, table(columns, groups, none)),
   );
 }
 
-/** Asks for a group of synonyms, and saves it. @param {string[]} phrases @param {string[]} [replaced] */
-function edit(phrases, replaced) {
+/** Asks for a group of synonyms, and saves it. @param {Locale} locale @param {string[]} phrases @param {string[]} [replaced] */
+function edit(locale, phrases, replaced) {
   /** @param {Values} values */
   async function submit(values) {
     const lines = values.groups.split("\n").map((line) => line.trim());
-    await save(replaced, lines.filter(Boolean));
+    await save(locale, replaced, lines.filter(Boolean));
     toast("Synonyms saved");
   }
   const area = h("textarea", {
     name: "groups",
+    lang: locale,
     rows: 5,
     required: true,
     placeholder: "sofa\ncouch",
@@ -146,22 +171,23 @@ function edit(phrases, replaced) {
   );
 }
 
-/** @param {string[]} group */
-const remove = (group) =>
+/** @param {Locale} locale @param {string[]} group */
+const remove = (locale, group) =>
   formDialog(
     {
       title: "Delete these synonyms?",
       action: "Delete",
       danger: true,
-      submit: () => save(group),
+      submit: () => save(locale, group),
     },
     h("p", {}, group.join(" = ")),
   );
 
 /** Changes one group in the latest list, so that a colleague's edits stay and a retry adds no second copy.
- * @param {string[]} [removed] @param {string[]} [added] */
-async function save(removed, added) {
-  const stored = await api.get("/v1/search/synonyms");
+ * @param {Locale} locale @param {string[]} [removed] @param {string[]} [added] */
+async function save(locale, removed, added) {
+  const query = { locale };
+  const stored = await api.get("/v1/search/synonyms", { query });
   const outdated = [removed, added].map((group) => JSON.stringify(group));
   const groups = stored.groups.filter(
     (group) => !outdated.includes(JSON.stringify(group)),
@@ -169,6 +195,7 @@ async function save(removed, added) {
   if (added) groups.push(added);
   try {
     await api.put("/v1/search/synonyms", {
+      query,
       body: { groups },
       ifMatch: etagOf(stored),
     });

@@ -1,4 +1,4 @@
-// API keys at `#/settings`, switches at `#/settings/switches`, mitigations at `#/settings/mitigations`, and markets.
+// API keys at `#/settings`, switches at `#/settings/switches`, mitigations at `#/settings/mitigations`, markets and languages.
 import { api, caller, can, grants } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { duration, number, words } from "../lib/format.js";
@@ -22,6 +22,7 @@ import {
   toast,
 } from "../lib/ui.js";
 import { consequence, switchEffect } from "./settings/effects.js";
+import { languageList } from "./settings/languages.js";
 import { markets } from "./settings/markets.js";
 
 const SMALL = { small: true };
@@ -33,6 +34,12 @@ const SECTIONS = [
     title: "Markets",
     scope: "catalog:write",
     render: markets,
+  },
+  {
+    path: "languages",
+    title: "Languages",
+    scope: "catalog:write",
+    render: languageList,
   },
   { path: "switches", title: "Switches", scope: "ops", render: switches },
   {
@@ -82,7 +89,7 @@ export function render(view) {
       title: "Settings",
       subtitle:
         can("ops") &&
-        "Access to the API, markets, and controls for emergencies",
+        "Access to the API, markets, languages, and controls for emergencies",
     },
     links,
     current.render(view),

@@ -19,12 +19,16 @@ const MAX_CHARACTERS = 200;
 /** The history writes `attributes.color`, where an import writes `attributes/color`. @param {string} field */
 const fieldLabel = (field) => labelOf(field.replace(".", "/"));
 
+/** A translation's value is `{ text, html, original }`, with a hash of the original. @param {string} field */
+const isTranslation = (field) => field.startsWith("translations.");
+
 /** @param {any} value @param {string} path @param {Tree} tree @returns {string} */
 function valueText(value, path, tree) {
   const { field, market } = splitMarket(path);
   // A variant is for sale in a market unless it says otherwise.
   if (market && field === "enabled") value ??= true;
   if (value == null || value.length === 0) return "none";
+  if (isTranslation(path)) return value.text;
   switch (field) {
     case "regular_price":
     case "cost":
@@ -63,6 +67,13 @@ function beforeAndAfter({ field, before, after }, tree) {
   if (field === "variant") return after ? "Added" : "Deleted";
   const was = valueText(before, field, tree);
   const is = valueText(after, field, tree);
+  // A confirmation and its undo change only the hash.
+  if (
+    was === is &&
+    isTranslation(field) &&
+    Object(before).html === Object(after).html
+  )
+    return "Only the “Outdated” mark changed";
   // Images in a new order, for example, read the same.
   if (was === is) return `Changed (${is})`;
   const content = [

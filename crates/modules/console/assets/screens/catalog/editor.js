@@ -10,11 +10,13 @@ import {
   select,
   submitButton,
 } from "../../lib/forms.js";
+import { languages, loadLanguages } from "../../lib/languages.js";
 import { amountInput, integerInput } from "../../lib/numbers.js";
 import { href } from "../../lib/router.js";
 import { loadShop, shop } from "../../lib/shop.js";
 import { button, card, linkButton, page, time, toast } from "../../lib/ui.js";
 import { Tree } from "../categories/model.js";
+import { translationCard } from "../translations/card.js";
 import { attributeEditor } from "./editor/attributes.js";
 import {
   entry,
@@ -56,6 +58,7 @@ export async function editor(view, id) {
     source ? unlessMissing(loadProduct(source, signal)) : undefined,
     loadCatalog(signal),
     loadShop(signal),
+    loadLanguages(signal),
   ]);
   if (source && !product) {
     if (!isEditable) throw new Problem(404, {});
@@ -71,7 +74,18 @@ export async function editor(view, id) {
         maxlength: 3,
         placeholder: "EUR",
       });
+  // A copy starts without translations, which would describe the old product.
+  const translations =
+    languages.length > 0
+      ? translationCard(view, {
+          type: "product",
+          originals: draft.fields,
+          translations: stored?.translations,
+        })
+      : undefined;
+  if (translations) draft.addEventListener("cells", translations.showOriginals);
   const editors = {
+    translations,
     attributes: attributeEditor({
       field: "attributes",
       noun: "attribute",
@@ -104,7 +118,7 @@ export async function editor(view, id) {
 
   async function submit() {
     if (currency) await setCurrency(currency.value.toUpperCase());
-    const saved = await save();
+    const saved = await save().catch(translations?.revealError);
     if (!saved) return false;
     content.inert = true;
     const failures = await savePhotos(draft, saved);
@@ -184,6 +198,7 @@ export async function editor(view, id) {
         searchEngineCard(draft),
       ),
     ),
+    translations?.element,
   );
   const saveButton = submitButton(id ? "Save changes" : "Create product");
   const element = form(

@@ -1,13 +1,11 @@
 // Downloads the catalog as CSV. A plain link cannot send the key.
 import { Problem, send } from "../../lib/api.js";
-import { h } from "../../lib/dom.js";
 import { plural } from "../../lib/format.js";
 import { toast } from "../../lib/ui.js";
+import { saveCsv } from "./files.js";
 
 /** The API accepts no more ids in one request. */
 const MAX_IDS = 200;
-/** A browser may read the file some time after the click. */
-const KEEP_FILE_MS = 60_000;
 
 /** @param {string[]} [ids] The selected products; by default, all are exported. */
 export async function exportCatalog(ids = []) {
@@ -21,13 +19,5 @@ export async function exportCatalog(ids = []) {
   toast(
     `Exporting ${ids.length > 0 ? plural(ids.length, "product") : "all products"}. Edit the file in a spreadsheet, then import it.`,
   );
-  const file = await response.blob().catch(() => {
-    throw new Problem(0, { detail: "The export was interrupted. Try again." });
-  });
-  const href = URL.createObjectURL(file);
-  h("a", {
-    href,
-    download: `products-${new Date().toISOString().slice(0, 10)}.csv`,
-  }).click();
-  setTimeout(() => URL.revokeObjectURL(href), KEEP_FILE_MS);
+  await saveCsv(response, "products");
 }

@@ -1,5 +1,6 @@
 // The names and values of changed fields in a merchant's words, for an import's preview and for the history.
 import { dateTime, inWords, money, words } from "../../lib/format.js";
+import { languageName } from "../../lib/languages.js";
 
 /** The fields whose names a merchant would not know. @type {Record<string, string>} */
 const LABELS = {
@@ -31,6 +32,8 @@ export function splitMarket(path) {
 export function labelOf(path) {
   const { field, market } = splitMarket(path);
   if (market) return `${labelOf(field)} (${market})`;
+  const [, tag, text] = /^translations[./]([^./]+)[./](.*)/.exec(path) ?? [];
+  if (tag) return `${labelOf(text)} in ${languageName(tag)}`;
   if (field.startsWith("variant/"))
     return `${labelOf(field.slice("variant/".length))} (variant)`;
   const [name, part] = field.split(/\/(.*)/);

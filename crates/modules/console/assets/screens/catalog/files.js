@@ -1,5 +1,9 @@
-// Choosing and dropping files.
+// Choosing, dropping and saving files.
+import { Problem } from "../../lib/api.js";
 import { h, icon } from "../../lib/dom.js";
+
+/** A browser may read the file some time after the click. */
+const KEEP_FILE_MS = 60_000;
 
 /** Makes an element accept dropped files. @param {HTMLElement} element @param {(files: File[]) => unknown} receive */
 export function acceptFiles(element, receive) {
@@ -33,4 +37,17 @@ export function filePicker(label, attributes, receive) {
     picker.value = "";
   };
   return h("label", { class: "dropzone" }, icon("upload"), label, picker);
+}
+
+/** Saves a response as `NAME-DATE.csv`. @param {Response} response @param {string} name */
+export async function saveCsv(response, name) {
+  const file = await response.blob().catch(() => {
+    throw new Problem(0, { detail: "The export was interrupted. Try again." });
+  });
+  const href = URL.createObjectURL(file);
+  h("a", {
+    href,
+    download: `${name}-${new Date().toISOString().slice(0, 10)}.csv`,
+  }).click();
+  setTimeout(() => URL.revokeObjectURL(href), KEEP_FILE_MS);
 }

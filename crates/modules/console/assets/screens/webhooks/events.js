@@ -28,9 +28,12 @@ const GROUPS = [
     },
   },
   {
-    title: "Markets",
+    title: "Markets and languages",
     scope: "catalog:write",
-    types: { "market.updated": "Market changed" },
+    types: {
+      "market.updated": "Market changed",
+      "locale.updated": "Language changed",
+    },
   },
   {
     title: "Images",

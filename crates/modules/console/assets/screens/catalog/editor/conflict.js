@@ -4,6 +4,7 @@ import { inWords, plural, words } from "../../../lib/format.js";
 import { formDialog } from "../../../lib/forms.js";
 import { shop } from "../../../lib/shop.js";
 import { badge, table } from "../../../lib/ui.js";
+import { labelOf } from "../fields.js";
 import { someOf, variantName } from "../product.js";
 import { saleTerms } from "../sale.js";
 import { cellLabel, cellsOf, fieldsOf, parseCell } from "./draft.js";
@@ -38,6 +39,20 @@ const named = (values, kind) =>
     inWords(value),
   ]);
 
+/** @param {Record<string, Fields>} [translations] */
+const translated = (translations = {}) =>
+  Object.entries(translations).flatMap(([tag, texts]) =>
+    Object.entries({
+      name: texts.name,
+      description: texts.description_html ?? texts.description,
+      seo_title: texts.seo_title,
+      seo_description: texts.seo_description,
+    }).map(([field, text]) => [
+      labelOf(`translations/${tag}/${field}`),
+      text ?? undefined,
+    ]),
+  );
+
 /** Returns the text of each field by its label. The list of categories is saved as a whole. @param {Fields} product @returns {Values} */
 const describeProduct = (product) =>
   Object.fromEntries([
@@ -45,6 +60,7 @@ const describeProduct = (product) =>
     ["Categories", product.categories.join(", ")],
     ...named(product.attributes, "attribute"),
     ...named(product.private_attributes, "private attribute"),
+    ...translated(product.translations),
   ]);
 
 /** A sale is saved as a whole, so its price and its dates are one field. @param {Fields} variant @returns {Values} */

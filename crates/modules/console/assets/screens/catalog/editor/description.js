@@ -1,6 +1,6 @@
 // The editor for formatted descriptions. It uses `execCommand`, which is deprecated but the only way to take part in the browser's undo.
 import { can, Problem } from "../../../lib/api.js";
-import { h, svg } from "../../../lib/dom.js";
+import { h, shortcutLetter, svg } from "../../../lib/dom.js";
 import { field, formDialog, input } from "../../../lib/forms.js";
 import { fromClipboard, isSafeUrl, toHtml, toNodes } from "./html.js";
 
@@ -32,15 +32,37 @@ const SHORTCUTS = { b: "bold", i: "italic" };
 const paragraphs = (text) =>
   text.split(/\r?\n/).map((line) => h("p", {}, line || h("br")));
 
+/** Returns a description as HTML, even if it is plain text. @param {{ description?: string, description_html?: string }} texts */
+export const descriptionHtml = ({ description, description_html }) =>
+  description_html ||
+  (description ? toHtml(h("div", {}, paragraphs(description))) : "");
+
 /** Nothing is written until the user edits, so an untouched description stays exactly as it is.
  * @param {import("./draft.js").Draft} draft @param {AbortSignal} signal */
 export function descriptionEditor(draft, signal) {
-  const { description, description_html } = draft.fields;
-  const content = description_html
-    ? toNodes(description_html)
-    : paragraphs(description);
+  const html = descriptionHtml(draft.fields);
   if (!can("catalog:write"))
-    return h("div", { class: "prose", tabindex: 0 }, content);
+    return h("div", { class: "prose", tabindex: 0 }, toNodes(html));
+  const { element } = richText(html, {
+    attributes: { "aria-label": "Description" },
+    signal,
+    onEdit(edited) {
+      // The server derives the text from the HTML.
+      draft.set("description", "");
+      draft.set("description_html", edited);
+    },
+  });
+  return h(
+    "div",
+    { class: "field" },
+    h("span", { class: "label" }, "Description"),
+    element,
+  );
+}
+
+/** Creates an editable `area` with its toolbar. @param {string} html
+ * @param {{ attributes: import("../../../lib/dom.js").Attributes, signal: AbortSignal, onEdit(html: string): void }} options */
+export function richText(html, { attributes, signal, onEdit }) {
   const area = h(
     "div",
     {
@@ -48,22 +70,20 @@ export function descriptionEditor(draft, signal) {
       contenteditable: "true",
       role: "textbox",
       "aria-multiline": "true",
-      "aria-label": "Description",
       tabindex: 0,
+      ...attributes,
     },
-    content,
+    html ? toNodes(html) : paragraphs(""),
   );
   area.onfocus = () =>
     document.execCommand("defaultParagraphSeparator", false, "p");
   area.oninput = () => {
     const isEmpty =
       !area.textContent?.trim() && !area.querySelector("img, table, hr");
-    // The server derives the text from the HTML.
-    draft.set("description", "");
-    draft.set("description_html", isEmpty ? "" : toHtml(area));
+    onEdit(isEmpty ? "" : toHtml(area));
   };
   area.onkeydown = (event) => {
-    const command = shortcutOf(event);
+    const command = SHORTCUTS[shortcutLetter(event)];
     if (!command) return;
     event.preventDefault();
     document.execCommand(command);
@@ -107,36 +127,22 @@ export function descriptionEditor(draft, signal) {
   }
   document.addEventListener("selectionchange", showState, { signal });
 
-  return h(
+  const element = h(
     "div",
-    { class: "field" },
-    h("span", { class: "label" }, "Description"),
+    { class: "rich-text" },
     h(
       "div",
-      { class: "rich-text" },
-      h(
-        "div",
-        { class: "row", role: "group", "aria-label": "Formatting" },
-        buttons.map(({ button }) => button),
-      ),
-      area,
+      { class: "row", role: "group", "aria-label": "Formatting" },
+      buttons.map(({ button }) => button),
     ),
+    area,
   );
+  return { element, area };
 }
 
 /** Returns the element that contains the start of a range. @param {Range} range */
 const elementAt = ({ startContainer: node }) =>
   node instanceof Element ? node : node.parentElement;
-
-/** @param {KeyboardEvent} event */
-function shortcutOf({ key, code, ctrlKey, metaKey, altKey, shiftKey }) {
-  // On a Mac, Ctrl+B moves the cursor.
-  const hasModifier = navigator.userAgent.includes("Mac") ? metaKey : ctrlKey;
-  if (!hasModifier || altKey || shiftKey) return undefined;
-  // A Greek or Cyrillic layout has no "b", so the key's position decides.
-  const letter = /^\p{ASCII}/u.test(key) ? key : code.replace("Key", "");
-  return SHORTCUTS[letter.toLowerCase()];
-}
 
 /** Pastes as one step that can be undone. The browser's undo would not know of inserted nodes, and would merge `insertText` with the
  * words that were typed before.

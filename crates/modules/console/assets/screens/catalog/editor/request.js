@@ -9,7 +9,8 @@ import { isCounted } from "./variants.js";
 /** @typedef {import("./draft.js").Draft} Draft */
 /** @typedef {import("./draft.js").Row} Row */
 /** @typedef {Record<string, any>} Fields */
-/** @typedef {Record<"attributes" | "private_attributes", { read(): Fields }>} Editors */
+/** @typedef {{ read(): Fields }} Editor */
+/** @typedef {{ attributes: Editor, private_attributes: Editor, translations?: Editor }} Editors */
 /** @typedef {{ row?: Row, cell: string, message: string }} Mistake Without a row, it is about a field of the product. */
 /** @typedef {{ row: Row, after: Fields, patch: Fields }} Entry */
 /** @typedef {{ regular_price?: number | null, sale?: Schemas["Sale"] | null, enabled?: boolean }} Prices */
@@ -29,6 +30,13 @@ export function toRequest(draft, editors) {
   if ("description" in patch || "description_html" in patch) {
     patch.description = after.description;
     patch.description_html = after.description_html ?? null;
+  }
+  after.translations = { ...draft.stored?.translations };
+  for (const [tag, edits] of Object.entries(
+    editors.translations?.read() ?? {},
+  )) {
+    after.translations[tag] = { ...after.translations[tag], ...edits };
+    patch.translations = { ...patch.translations, [tag]: edits };
   }
 
   /** @type {Mistake[]} */
