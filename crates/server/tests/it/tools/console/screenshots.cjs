@@ -108,8 +108,37 @@ async function market(user) {
   saveImage("console-market.png", await page.locator(".markets").screenshot());
 }
 
-/** The market comes last, because it adds controls to the other screens. */
-const SCENES = { tour, catalog, product, market };
+async function translations(user) {
+  await user.api("PUT", "/v1/locales/fr", {});
+  const { id } = await user.api("POST", "/v1/products", {
+    sku: "OVERSHIRT",
+    name: "Linen shirt",
+    description_html:
+      "<p>A light shirt in <b>washed linen</b>.</p><ul><li>Relaxed fit</li></ul>",
+    regular_price: 4900,
+    translations: {
+      fr: {
+        name: "Chemise en lin",
+        description_html:
+          "<p>Une chemise légère en <b>lin lavé</b>.</p><ul><li>Coupe ample</li></ul>",
+      },
+    },
+  });
+  await user.api("PATCH", `/v1/products/${id}`, {
+    name: "Linen summer shirt",
+    description_html:
+      "<p>A light shirt in <b>washed linen</b>.</p><ul><li>Relaxed fit</li><li>Two chest pockets</li></ul>",
+  });
+  await user.open("translations?state=outdated");
+  await user.page.getByLabel("Name in French").focus();
+  await capture(user.page, "console-translations.png", {
+    width: 1360,
+    height: 660,
+  });
+}
+
+/** The market and the language come last, because they add controls to the other screens. */
+const SCENES = { tour, catalog, product, market, translations };
 
 async function takeAll(user) {
   const names = process.argv.slice(3);

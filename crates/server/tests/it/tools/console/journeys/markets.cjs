@@ -72,6 +72,7 @@ exports.marketSettings = async (user) => {
   await user.sees("No markets");
   assert.deepEqual(await page.locator(".tabs a").allTextContents(), [
     "Markets",
+    "Languages",
   ]);
   await user.press("Add market");
   await user.fill({ Code: "CH", Currency: "sfr" });
