@@ -8,7 +8,6 @@
 mod admission;
 mod bodies;
 mod detach;
-mod market;
 mod metrics;
 mod permits;
 mod preconditions;
@@ -18,6 +17,7 @@ mod request_scope;
 mod security_headers;
 mod state;
 mod steps;
+mod views;
 
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
@@ -117,7 +117,7 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
     };
     let info = &route.route.info;
     let preconditions = idempotency::check_supported(info, request.headers())
-        .and_then(|()| market::check_supported(info, request.uri()))
+        .and_then(|()| views::check_supported(info, request.uri()))
         .and_then(|()| Preconditions::read(info, request.headers()));
     let mut response = match (refusal, preconditions) {
         (Some(problem), _) | (None, Err(problem)) => problem.into_response(),

@@ -14,6 +14,9 @@ use utoipa_axum::router::UtoipaMethodRouter;
 use crate::auth::Access;
 use crate::response_shape::{self, IgnoredFields, ResponseShape};
 
+/// The query parameters that select a shopper's view of the catalog.
+const VIEW_PARAMETERS: [&str; 2] = ["market", "locale"];
+
 /// A route whose handler has the state `S`.
 ///
 /// ```
@@ -58,8 +61,8 @@ pub struct RouteInfo {
     pub has_if_match: bool,
     /// Whether the OpenAPI operation declares `Idempotency-Key`, which obliges the handler to honor it.
     pub has_idempotency_key: bool,
-    /// Whether the OpenAPI operation declares the parameter `market`. The catalog's other routes refuse it.
-    pub has_market: bool,
+    /// Which of the parameters `market` and `locale` the OpenAPI operation does not declare. A route of the catalog refuses those.
+    pub unsupported_views: Vec<&'static str>,
     /// Whether the route is a write that is [safe to repeat](Route::repeatable) without an idempotency key.
     pub is_repeatable: bool,
     /// Whether large responses are [compressed](Route::compressed).
@@ -111,7 +114,10 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
         let (method, path, operation) = only_operation(&mut paths);
         let has_if_match = has_parameter(operation, "If-Match");
         let has_idempotency_key = has_parameter(operation, "Idempotency-Key");
-        let has_market = has_parameter(operation, "market");
+        let unsupported_views = VIEW_PARAMETERS
+            .into_iter()
+            .filter(|name| !has_parameter(operation, name))
+            .collect();
         Self {
             info: RouteInfo {
                 method,
@@ -121,7 +127,7 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
                 kind: RouteKind::Ordinary,
                 has_if_match,
                 has_idempotency_key,
-                has_market,
+                unsupported_views,
                 is_repeatable: false,
                 is_compressed: false,
                 is_durable: method != "GET" && access != Access::Operator,
@@ -231,7 +237,7 @@ impl RouteInfo {
             kind: RouteKind::Light,
             has_if_match: false,
             has_idempotency_key: false,
-            has_market: false,
+            unsupported_views: VIEW_PARAMETERS.to_vec(),
             is_repeatable: false,
             is_compressed: false,
             is_durable: false,

@@ -1,8 +1,9 @@
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use stanchion_kernel::Ids;
 use stanchion_store::{Cursors, Store};
 
+use crate::Locales;
 use crate::history::Action;
 use crate::popularity::{ViewBatcher, view_batcher};
 use crate::read_batcher::ReadBatcher;
@@ -25,6 +26,8 @@ pub struct Catalog {
     /// Text in front of the stored URLs of renditions.
     pub(crate) public_url: Arc<str>,
     pub(crate) unreadable: Arc<Known>,
+    /// The locales that were read last.
+    pub(crate) known_locales: Arc<Mutex<Locales>>,
     /// The action under which writes are recorded.
     pub(crate) action: Option<Arc<Action>>,
 }
@@ -41,6 +44,7 @@ impl Catalog {
             cursors: Cursors::new(store.instance().derive_key(CURSOR_CONTEXT)),
             public_url: Arc::default(),
             unreadable: Arc::default(),
+            known_locales: Arc::default(),
             action: None,
         }
     }

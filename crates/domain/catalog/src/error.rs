@@ -22,14 +22,14 @@ pub enum CatalogError {
     /// The caller has not read the present synonyms.
     #[error("the synonyms have changed since you read them; read them again and repeat your edit")]
     SynonymsChanged,
-    /// The caller has not read the present version of a market.
+    /// The caller has not read the present version of a market or a locale.
     #[error(
-        "the market has changed since you read it, or does not exist; read it again and repeat your edit"
+        "the {0} has changed since you read it, or does not exist; read it again and repeat your edit"
     )]
-    MarketChanged,
-    /// The caller would change a market that it meant to create.
-    #[error("the market exists: to change it, send its `ETag` in `If-Match`")]
-    MarketExists,
+    VersionChanged(&'static str),
+    /// The caller would change a market or a locale that it meant to create.
+    #[error("the {0} exists: to change it, send its `ETag` in `If-Match`")]
+    VersionRequired(&'static str),
     /// A live market would lose its rate, or get one that looks like a typo.
     #[error(
         "the market's rate is {rate}: to remove it or change it by more than 20 %, add `force=true`"

@@ -14,6 +14,8 @@ pub const IMAGE_TOPIC: &str = "image";
 pub const CATEGORY_TOPIC: &str = "category";
 /// Topic of markets in the change feed. A new market counts as updated too.
 pub const MARKET_TOPIC: &str = "market";
+/// Topic of locales in the change feed. A new locale counts as updated too.
+pub const LOCALE_TOPIC: &str = "locale";
 /// Topic of the search's synonyms in the change feed. Only servers read it.
 pub const SYNONYMS_TOPIC: &str = "synonyms";
 /// State of a category's entry if the change keeps its name, slug and parent, which are all that breadcrumbs depend on.

@@ -11,6 +11,7 @@ mod find;
 pub mod history;
 mod images;
 mod lists;
+mod locales;
 mod markets;
 mod migrations;
 mod model;
@@ -42,12 +43,13 @@ pub use catalog::Catalog;
 pub use edit::{EditKind, FLAT_FIELDS, ProductEdit};
 pub use error::CatalogError;
 pub use event::{
-    CATEGORY_TOPIC, IMAGE_TOPIC, MARKET_TOPIC, ProductState, SAME_BREADCRUMBS, SYNONYMS_TOPIC,
-    TOPIC,
+    CATEGORY_TOPIC, IMAGE_TOPIC, LOCALE_TOPIC, MARKET_TOPIC, ProductState, SAME_BREADCRUMBS,
+    SYNONYMS_TOPIC, TOPIC,
 };
 pub use find::ProductKey;
 pub use images::LockedImages;
 pub use lists::{Position, Scanned};
+pub use locales::{LocaleEdit, SavedLocale};
 pub use markets::{MAX_MARKETS, MarketEdit, Markets, SavedMarket};
 pub use migrations::MIGRATIONS;
 pub use model::*;

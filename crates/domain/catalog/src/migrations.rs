@@ -54,6 +54,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "former_market_entries",
             sql: include_str!("../migrations/sqlite/0010_former_market_entries.sql"),
         },
+        Migration {
+            version: 11,
+            name: "locales",
+            sql: include_str!("../migrations/sqlite/0011_locales.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -105,6 +110,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 10,
             name: "former_market_entries",
             sql: include_str!("../migrations/postgres/0010_former_market_entries.sql"),
+        },
+        Migration {
+            version: 11,
+            name: "locales",
+            sql: include_str!("../migrations/postgres/0011_locales.sql"),
         },
     ],
 };

@@ -9,11 +9,13 @@ pub mod html;
 mod image;
 mod inbox;
 pub mod limits;
+mod locale;
 mod market;
 mod options;
 pub(crate) mod price;
 mod product;
 mod rule;
+mod translation;
 mod variant;
 
 pub use attributes::{AttributeValue, Attributes, Private, Scalar};
@@ -28,6 +30,10 @@ pub use image::{
     Original, Rendition, StoredImage,
 };
 pub use inbox::{InboxFile, InboxOrigin, InboxPlace};
+pub use locale::{
+    Fallbacks, InvalidLanguageTag, LabelGroup, LabelMap, Labels, LanguageTag, Locale, LocaleStatus,
+    Locales, label_key,
+};
 pub(crate) use market::always_converts;
 pub use market::{
     FormerMarket, Market, MarketEntries, MarketEntry, MarketFields, MarketPrice, MarketStatus,
@@ -37,5 +43,6 @@ pub use options::{OptionValues, ProductOption, arrange_options};
 pub use price::{LAST_TIME, Money, Price, PriceRange, Sale, amount_at};
 pub use product::{Origin, Product, ProductFields, ProductLink, Revision, Status};
 pub use rule::{CategoryRule, Condition};
+pub use translation::{Originals, TextField, Texts, Translation, Translations};
 pub(crate) use variant::next_sale_date;
 pub use variant::{Component, FoundVariant, Variant, VariantFields};

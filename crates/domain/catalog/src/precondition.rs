@@ -46,3 +46,16 @@ impl Precondition {
         self.check_edit(product, product.revision)
     }
 }
+
+/// Compares the version of a market or a locale with the one that the caller has read. `None` stands for one that does not exist.
+pub(crate) fn check_version(
+    kind: &'static str,
+    read: Option<i64>,
+    stored: Option<i64>,
+) -> Result<(), CatalogError> {
+    match read {
+        _ if read == stored => Ok(()),
+        Some(_) => Err(CatalogError::VersionChanged(kind)),
+        None => Err(CatalogError::VersionRequired(kind)),
+    }
+}

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use stanchion_brokers::Event;
 use stanchion_catalog::{
-    CATEGORY_TOPIC, IMAGE_TOPIC, MARKET_TOPIC, ProductState, TOPIC as PRODUCT_TOPIC,
+    CATEGORY_TOPIC, IMAGE_TOPIC, LOCALE_TOPIC, MARKET_TOPIC, ProductState, TOPIC as PRODUCT_TOPIC,
 };
 use stanchion_incident::Incident;
 use stanchion_incident::backend::TOPIC as INCIDENT_TOPIC;
@@ -31,7 +31,7 @@ enum When {
 }
 
 /// Event types with their topics in the change feed.
-const TYPES: [(&str, &str, When); 22] = [
+const TYPES: [(&str, &str, When); 23] = [
     ("product.created", PRODUCT_TOPIC, When::Kind(Kind::Created)),
     ("product.updated", PRODUCT_TOPIC, When::Kind(Kind::Updated)),
     ("product.deleted", PRODUCT_TOPIC, When::Kind(Kind::Deleted)),
@@ -51,6 +51,7 @@ const TYPES: [(&str, &str, When); 22] = [
         When::Kind(Kind::Deleted),
     ),
     ("market.updated", MARKET_TOPIC, When::Always),
+    ("locale.updated", LOCALE_TOPIC, When::Always),
     (
         "stock.available",
         stanchion_stock::TOPIC,
@@ -92,12 +93,12 @@ const TYPES: [(&str, &str, When); 22] = [
     ("incident.resolved", INCIDENT_TOPIC, When::State("resolved")),
 ];
 
-/// Returns the scope that the events of a type require. Keys of categories and markets include the hidden ones.
+/// Returns the scope that the events of a type require. Keys of categories, markets and locales include the hidden ones.
 fn scope(r#type: &str) -> Option<Scope> {
     Some(match r#type.split_once('.')?.0 {
         "feed" => return None,
         "product" | "image" => Scope::CatalogRead,
-        "category" | "market" => Scope::CatalogWrite,
+        "category" | "market" | "locale" => Scope::CatalogWrite,
         "stock" | "quantity" | "reservation" => Scope::StockRead,
         "job" => Scope::JobsRead,
         _ => Scope::Ops,

@@ -52,6 +52,13 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RATE_CHANGE_TOO_LARGE, ProblemKind::PRECONDITION_FAILED,
         ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::PRECONDITION_REQUIRED,
     ];
+    /// Problems of getting a locale.
+    LocaleProblems = [ProblemKind::NOT_FOUND, ProblemKind::VALIDATION];
+    /// Problems of creating or changing a locale.
+    PutLocaleProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::PRECONDITION_REQUIRED,
+    ];
     /// Problems of deleting a product.
     DeleteProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use serde::Deserialize;
 use stanchion_catalog::history::{Action, ActionKind};
 use stanchion_catalog::{
-    CatalogError, MarketEdit, Markets, Precondition, Product, ProductEdit, ProductInput,
-    ProductKey, SavedMarket, Variant, Write,
+    CatalogError, LanguageTag, LocaleEdit, MarketEdit, Markets, Precondition, Product, ProductEdit,
+    ProductInput, ProductKey, SavedLocale, SavedMarket, Variant, Write,
 };
 use stanchion_images::ImageLists;
 use stanchion_importer::Importer;
@@ -279,6 +279,18 @@ impl Products {
             ..Vec::new().into()
         };
         self.cache().write(put, |_| written).await
+    }
+
+    /// Creates or changes a locale.
+    ///
+    /// # Errors
+    /// Those of `Catalog::put_locale`.
+    pub async fn put_locale(
+        &self,
+        tag: &LanguageTag,
+        edit: LocaleEdit,
+    ) -> Result<SavedLocale, ShopError> {
+        Ok(self.shop.catalog().put_locale(tag, edit).await?)
     }
 
     fn forget_statuses(&self, variants: &[Variant]) {

@@ -3,6 +3,7 @@
 mod actions;
 mod catalog;
 mod categories;
+mod locales;
 mod markets;
 mod products;
 pub(crate) mod response_shapes;
@@ -24,6 +25,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Merchant>>> {
     [
         of_products(),
         of_prices(),
+        of_languages(),
         of_history(),
         of_categories(),
         of_variants(),
@@ -60,6 +62,15 @@ fn of_prices() -> Vec<Route<Arc<Merchant>>> {
         Route::new(routes!(markets::get_market), EDIT, Reads),
         Route::new(routes!(markets::put_market), EDIT, Writes)
             .accepts_response(response_shapes::market()),
+    ]
+}
+
+fn of_languages() -> Vec<Route<Arc<Merchant>>> {
+    vec![
+        Route::new(routes!(locales::list_locales), READ, Reads),
+        Route::new(routes!(locales::get_locale), EDIT, Reads),
+        Route::new(routes!(locales::put_locale), EDIT, Writes)
+            .accepts_response(response_shapes::locale()),
     ]
 }
 

@@ -205,7 +205,7 @@ pub fn from_catalog(error: &CatalogError) -> Problem {
         CatalogError::Changed { version } => Problem::new(ProblemKind::PRECONDITION_FAILED)
             .detail(format!("the product's current version is {version}"))
             .with("current_version", *version),
-        CatalogError::MarketExists => {
+        CatalogError::VersionRequired(_) => {
             Problem::new(ProblemKind::PRECONDITION_REQUIRED).detail(error.to_string())
         }
         CatalogError::RateChangeTooLarge { rate } => {
@@ -213,7 +213,7 @@ pub fn from_catalog(error: &CatalogError) -> Problem {
                 .detail(error.to_string())
                 .with("rate", rate.to_string())
         }
-        CatalogError::SynonymsChanged | CatalogError::MarketChanged => {
+        CatalogError::SynonymsChanged | CatalogError::VersionChanged(_) => {
             Problem::new(ProblemKind::PRECONDITION_FAILED).detail(error.to_string())
         }
         CatalogError::SlugTaken { slug, id } => Problem::new(ShopProblem::SLUG_TAKEN)

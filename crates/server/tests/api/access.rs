@@ -24,12 +24,13 @@ const OPEN: [&str; 10] = [
     "POST /v1/session",
 ];
 /// Routes that can be public, depending on the configuration.
-const ANONYMOUS: [&str; 14] = [
+const ANONYMOUS: [&str; 15] = [
     "GET /media/{key}",
     "GET /v1/availability",
     "GET /v1/categories",
     "GET /v1/categories/{key}",
     "GET /v1/images/{id}",
+    "GET /v1/locales",
     "GET /v1/markets",
     "GET /v1/products",
     "GET /v1/products/{product}",
@@ -147,7 +148,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 140, "check the access of the new route");
+    assert_eq!(checked, 143, "check the access of the new route");
 }
 
 #[tokio::test]

@@ -128,7 +128,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
         // An operator who has paused a wrong bulk change must be able to end it.
         .filter(|route| route.path != "/v1/actions/{id}/cancel")
         .collect();
-    assert_eq!(writes.len(), 36);
+    assert_eq!(writes.len(), 37);
     for (route, has_key) in writes
         .iter()
         .flat_map(|route| [(route, false), (route, true)])
@@ -137,6 +137,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
         let path = route.path.replace("{sku}", "A").replace("{key}", "lamps");
         let path = path
             .replace("{code}", "a")
+            .replace("{tag}", "fr")
             .replace("/misses", "/misses?q=a");
         // A view of an unknown product would get 404 if it reached the database.
         let path = path.replace(

@@ -46,6 +46,7 @@ mod keys;
 mod later_imports;
 mod limits;
 mod listener;
+mod locales;
 mod markets;
 mod media;
 mod overload;

@@ -156,6 +156,10 @@ impl Shop {
                 "/v1/locations/berlin",
                 json!({"code": "berlin", "name": "Berlin", "priority": 1}),
             ),
+            "/v1/locales/{tag}" => (
+                "/v1/locales/it",
+                json!({"labels": {"color": {"label": "Colore"}}}),
+            ),
             "/v1/markets/{key}" => (
                 "/v1/markets/li",
                 json!({"currency": "CHF", "rounding": {"step": 5}}),

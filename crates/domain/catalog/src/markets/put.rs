@@ -8,6 +8,7 @@ use stanchion_store::{StoreError, Tx};
 use super::{MAX_MARKETS, read_market};
 use crate::model::price::MAX_AMOUNT;
 use crate::model::{currency, reject};
+use crate::precondition::check_version;
 use crate::prices::LOCK_SHOP;
 use crate::{Catalog, CatalogError, FieldError, MARKET_TOPIC, Market, MarketFields, MarketStatus};
 
@@ -49,7 +50,8 @@ impl Catalog {
     /// Creates or changes a market, and announces that in the change feed. An edit that changes nothing keeps the version.
     ///
     /// # Errors
-    /// [`CatalogError::Invalid`], [`CatalogError::MarketExists`], [`CatalogError::MarketChanged`] or [`CatalogError::RateChangeTooLarge`].
+    /// [`CatalogError::Invalid`], [`CatalogError::VersionRequired`], [`CatalogError::VersionChanged`] or
+    /// [`CatalogError::RateChangeTooLarge`].
     pub async fn put_market(
         &self,
         key: &str,
@@ -133,11 +135,7 @@ impl MarketEdit {
     }
 
     fn check_version(&self, stored: Option<&Market>) -> Result<(), CatalogError> {
-        match self.version {
-            version if version == stored.map(|market| market.version) => Ok(()),
-            Some(_) => Err(CatalogError::MarketChanged),
-            None => Err(CatalogError::MarketExists),
-        }
+        check_version("market", self.version, stored.map(|market| market.version))
     }
 }
 

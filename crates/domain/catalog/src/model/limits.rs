@@ -42,3 +42,11 @@ pub const MAX_ATTRIBUTE_NAME: usize = 64;
 pub const MAX_ATTRIBUTE_TEXT: usize = 1_000;
 /// Largest number of values in an attribute.
 pub const MAX_LIST: usize = 64;
+/// Largest number of locales, including drafts.
+pub const MAX_LOCALES: usize = 32;
+/// Largest number of public locales. Each has a search index on every server.
+pub const MAX_PUBLIC_LOCALES: usize = 16;
+/// Largest number of labels in a locale, for names and values together.
+pub const MAX_LABELS: usize = 20_000;
+/// Largest size of a locale's labels, in bytes of JSON.
+pub const MAX_LABEL_BYTES: usize = 4 << 20;

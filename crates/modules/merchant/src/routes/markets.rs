@@ -240,7 +240,9 @@ pub(crate) async fn put_market(
     if version.is_none() && headers.contains_key(IF_MATCH) {
         // `*` stands for the version that exists.
         let markets = read(&merchant).await?;
-        let market = markets.get(&key.0).ok_or(CatalogError::MarketChanged);
+        let market = markets
+            .get(&key.0)
+            .ok_or(CatalogError::VersionChanged("market"));
         version = Some(market.map_err(to_problem)?.version);
     }
     let edit = MarketEdit {

@@ -6,6 +6,7 @@ use stanchion_catalog::{Category, CategoryInput};
 use stanchion_storefront::{ProductPage, VariantItem};
 use stanchion_web::ResponseShape;
 
+use super::locales::{LocaleInput, LocaleView};
 use super::markets::{MarketInput, MarketView};
 use super::products::schemas::{ProductPatch, VariantPatch};
 use super::shop::{ShopDocument, ShopInput};
@@ -36,4 +37,8 @@ pub(super) fn shop() -> ResponseShape {
 
 pub(super) fn market() -> ResponseShape {
     ResponseShape::new::<MarketView, MarketInput>(&["key", "version"])
+}
+
+pub(super) fn locale() -> ResponseShape {
+    ResponseShape::new::<LocaleView, LocaleInput>(&["tag", "version"])
 }

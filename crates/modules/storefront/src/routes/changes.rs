@@ -4,7 +4,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{CATEGORY_TOPIC, IMAGE_TOPIC, MARKET_TOPIC, ProductState};
+use stanchion_catalog::{CATEGORY_TOPIC, IMAGE_TOPIC, LOCALE_TOPIC, MARKET_TOPIC, ProductState};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_shop::ShopProblem;
 use stanchion_shop::access::can_read_inactive;
@@ -50,10 +50,12 @@ pub(crate) enum Topic {
     Quantity,
     /// Market, identified by its `key`. Any price in it may have changed.
     Market,
+    /// Locale; the key is its tag. Any text or label in it may have changed.
+    Locale,
 }
 
 impl Topic {
-    const ALL: [(&'static str, Self); 9] = [
+    const ALL: [(&'static str, Self); 10] = [
         (stanchion_catalog::TOPIC, Self::Product),
         (stanchion_stock::TOPIC, Self::Stock),
         (IMAGE_TOPIC, Self::Image),
@@ -63,14 +65,15 @@ impl Topic {
         (stanchion_stock::SHORTAGE_TOPIC, Self::Shortage),
         (stanchion_stock::QUANTITY_TOPIC, Self::Quantity),
         (MARKET_TOPIC, Self::Market),
+        (LOCALE_TOPIC, Self::Locale),
     ];
 
-    /// Checks what a topic needs in addition to the scope of the route. The keys of stock, categories and markets name things that
-    /// shoppers cannot see, whereas ids reveal nothing.
+    /// Checks what a topic needs in addition to the scope of the route. The keys of stock, categories, markets and locales name things
+    /// that shoppers cannot see, whereas ids reveal nothing.
     fn authorize(self, caller: &Caller) -> Result<(), Problem> {
         let scope = match self {
             Self::Stock | Self::Shortage | Self::Quantity => Scope::StockRead,
-            Self::Category | Self::Market => Scope::CatalogWrite,
+            Self::Category | Self::Market | Self::Locale => Scope::CatalogWrite,
             Self::Job => return caller.require_all_queues(),
             Self::Product | Self::Image | Self::Reservation => return Ok(()),
         };
@@ -147,7 +150,7 @@ pub(crate) struct ChangesQuery {
     /// `next_cursor` of the previous response, or `now` for a cursor at the newest change
     after: String,
     /// One or more topics; by default, all that the caller may read, except `quantity`. `stock`, `shortage` and `quantity` also require
-    /// the scope `stock:read`, `category` and `market` require `catalog:write`, and `job` requires credentials for all queues.
+    /// the scope `stock:read`, `category`, `market` and `locale` require `catalog:write`, and `job` requires credentials for all queues.
     #[serde(default)]
     topic: Vec<Topic>,
     /// Maximum time to wait for a change; default 20. The response can be empty even before this time is over.
@@ -356,7 +359,8 @@ fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
         | Topic::Job
         | Topic::Reservation
         | Topic::Category
-        | Topic::Market => None,
+        | Topic::Market
+        | Topic::Locale => None,
     };
     items.iter().filter_map(id).collect()
 }

@@ -17,10 +17,11 @@ on_both_databases! {
 }
 
 /// The routes with the scope `catalog:write` that change no product and no category.
-const UNRECORDED: [&str; 6] = [
+const UNRECORDED: [&str; 7] = [
     "DELETE /v1/search/misses",
     "POST /v1/actions/preview",
     "POST /v1/actions/{id}/cancel",
+    "PUT /v1/locales/{tag}",
     "PUT /v1/markets/{key}",
     "PUT /v1/search/synonyms",
     "PUT /v1/shop",

@@ -216,7 +216,7 @@ async fn a_route_of_the_catalog_honors_a_market_or_rejects_it() {
             route.access.scope(),
             Some(Scope::CatalogRead | Scope::CatalogWrite)
         );
-        if route.has_market {
+        if !route.unsupported_views.contains(&"market") {
             honoring.push(route.name());
         } else if is_catalog && route.path.starts_with("/v1/") {
             let path = format!("{}?m%61rket=ch", route.path);

@@ -86,6 +86,10 @@ public class Updates {
         send("PUT", "/v1/markets/ch", "{'currency': 'CHF', 'status': 'public', 'rate': '0.94', 'follows_sales': true}");
         check("put_market", "/v1/markets/ch", () -> catalog.putMarket("ch", new MarketInput().rate("0.95"), null, "*"), "/rate");
 
+        send("PUT", "/v1/locales/fr", "{'status': 'public', 'labels': {'size': {'label': 'Taile', 'values': {'Small': 'Petit'}}}}");
+        var labels = new LocaleInput().putLabelsItem("size", new LabelGroupInput().label("Taille"));
+        check("put_locale", "/v1/locales/fr", () -> catalog.putLocale("fr", labels, "*"), "/labels/size/label");
+
         send("PUT", "/v1/search/synonyms", "{'groups': [['tent', 'shelter']]}");
         var synonyms = new Synonyms().addGroupsItem(List.of("tent", "dome"));
         check("put_synonyms", "/v1/search/synonyms", () -> catalog.putSynonyms(synonyms, null), "/groups/0/1");

@@ -1,0 +1,23 @@
+//! Texts in several languages.
+
+mod settings;
+
+use reqwest::Method;
+use serde_json::Value;
+
+use crate::world::{Fetch as _, World};
+
+/// Creates a locale, or changes its status or some of its labels.
+pub(crate) async fn put_locale(world: &World, editor: &str, tag: &str, fields: Value) -> Value {
+    let path = format!("/v1/locales/{tag}");
+    let stored = world.get_as(editor, &path).fetch().await;
+    let mut put = world.request(Method::PUT, &path);
+    if let Some(etag) = stored.headers().get("etag") {
+        put = put.header("if-match", etag);
+    }
+    let response = put.bearer_auth(editor).json(&fields).fetch().await;
+    let status = response.status();
+    let locale = response.json().await.unwrap();
+    assert!(status.is_success(), "{locale}");
+    locale
+}
