@@ -1,6 +1,6 @@
 //! The category tree in the database. Its rules are in [`Tree`]. Writes of products add their missing categories.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use rusqlite::Connection;
 use serde::{Deserialize as _, Serialize};
@@ -9,8 +9,11 @@ use stanchion_store::feed::{Kind, append, append_sqlite};
 use stanchion_store::query::Row;
 use stanchion_store::{Statement, Store, StoreError, Tx};
 
+use crate::edit::translations::TranslationsEdit;
 use crate::history::CategoryStep;
-use crate::model::{Category, CategoryEdit, CategoryLink, FieldError, SavedCategory, reject};
+use crate::model::{
+    Category, CategoryEdit, CategoryLink, FieldError, SavedCategory, Translations, reject,
+};
 use crate::reads::visibility;
 use crate::row::read_category;
 use crate::sql::{json, statement, texts};
@@ -19,7 +22,8 @@ use crate::{Catalog, CatalogError, MAX_FEATURED, Write};
 
 static ALL: Statement = statement(
     "category_list",
-    r#"SELECT key, name, slug, parent, position, description, seo_title, seo_description, in_menu, featured, rule, old_slugs, created_at
+    r#"SELECT key, name, slug, parent, position, description, seo_title, seo_description, in_menu, featured, rule, old_slugs, created_at,
+        CAST(translations AS text) AS translations
     FROM stanchion_catalog.categories ORDER BY key
     COLLATE "C" --? postgres"#,
 );
@@ -116,9 +120,21 @@ impl Catalog {
         edit: CategoryEdit,
     ) -> Result<SavedCategory, CatalogError> {
         self.check_featured(&edit).await?;
+        let (CategoryEdit::Put(fields) | CategoryEdit::Patch(fields)) = &edit;
+        let sent = fields.get("translations");
+        let locales = match sent {
+            Some(_) => self.locale_tags().await?,
+            None => BTreeSet::new(),
+        };
+        let translate = |category: &mut Category| match sent {
+            Some(sent) => TranslationsEdit::apply_to_category(category, sent, &locales),
+            None => Vec::new(),
+        };
         let mut tx = self.store.begin().await?;
         let tree = lock_tree(&mut tx).await?;
-        let mut saved = self.put_in_tree(&mut tx, tree, key, &edit).await?;
+        let mut saved = self
+            .put_in_tree(&mut tx, tree, key, &edit, translate)
+            .await?;
         tx.commit().await?;
         let category = std::slice::from_mut(&mut saved.category);
         self.resolve_featured(category, true).await?;
@@ -150,8 +166,15 @@ impl Catalog {
         if tree.get(&step.key) != step.current.as_ref() {
             return Err(StoreError::Conflict("the category has changed".into()).into());
         }
+        let translate = |category: &mut Category| {
+            category.translations = step.translations();
+            Vec::new()
+        };
         match step.to_edit() {
-            Some(edit) => self.put_in_tree(tx, tree, &step.key, &edit).await.map(drop),
+            Some(edit) => self
+                .put_in_tree(tx, tree, &step.key, &edit, translate)
+                .await
+                .map(drop),
             None => self.delete_from_tree(tx, tree, &step.key).await,
         }
     }
@@ -162,9 +185,10 @@ impl Catalog {
         mut tree: Tree,
         key: &str,
         edit: &CategoryEdit,
+        translate: impl FnOnce(&mut Category) -> Vec<FieldError>,
     ) -> Result<SavedCategory, CatalogError> {
         let before = tree.get(key).cloned();
-        let saved = tree.put(key, edit)?;
+        let saved = tree.put(key, edit, translate)?;
         self.record_category(tx, before.as_ref(), Some(&saved.category), tree.now)
             .await?;
         save(tx, tree).await?;
@@ -286,7 +310,7 @@ async fn save(tx: &mut Tx, tree: Tree) -> Result<(), StoreError> {
     append(tx, tree.changes).await
 }
 
-/// Returns the changed categories as JSON for [`SAVE`], which also needs the old slugs that responses leave out.
+/// Returns the changed categories as JSON for [`SAVE`], which also needs the fields that responses leave out.
 fn changed_rows(tree: &Tree) -> String {
     #[derive(Serialize)]
     struct CategoryRow<'a> {
@@ -294,10 +318,13 @@ fn changed_rows(tree: &Tree) -> String {
         category: &'a Category,
         #[serde(skip_serializing_if = "<[String]>::is_empty")]
         old_slugs: &'a [String],
+        #[serde(skip_serializing_if = "Translations::is_empty")]
+        translations: &'a Translations,
     }
     let rows = tree.changed.iter().map(|category| CategoryRow {
         category,
         old_slugs: &category.old_slugs,
+        translations: &category.translations,
     });
     json(&rows.collect::<Vec<_>>())
 }

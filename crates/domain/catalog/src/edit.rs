@@ -12,17 +12,19 @@ mod fields;
 mod markets;
 mod price;
 mod sale;
+pub(crate) mod translations;
 
 use std::borrow::Cow;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use serde_json::{Map, Value};
 use stanchion_kernel::{Timestamp, Uuid, json};
 
+use self::translations::TranslationsEdit;
 use crate::model::check::MAX_ERRORS;
 use crate::model::limits::MAX_VARIANTS;
 use crate::model::{
-    FieldError, Product, ProductFields, Variant, VariantFields, normalize_sku, reject,
+    FieldError, Product, ProductFields, TextOwner, Variant, VariantFields, normalize_sku, reject,
 };
 use crate::{
     Audience, CatalogError, Markets, Precondition, ProductInput, VariantInput, ViewContext,
@@ -78,7 +80,7 @@ pub enum EditKind {
     /// A line of an import. It merges like a patch, but may come from an export of any shop, so it ignores read-only fields, versions,
     /// and unknown ids.
     Line,
-    /// Like `Line`, but the fields that it omits get their defaults. The slug, other variants and other markets stay.
+    /// Like `Line`, but the fields that it omits get their defaults. The slug and other variants, markets and locales stay.
     CompleteLine,
 }
 
@@ -211,7 +213,12 @@ impl ProductEdit {
             .any(|variant| variant.fields.contains_key("markets"))
     }
 
-    /// Like [`ProductEdit::apply_in`], for a document that names no market.
+    /// Whether the document has translations, so that it needs [`ProductEdit::apply_in`].
+    pub fn names_locales(&self) -> bool {
+        self.fields.contains_key("translations")
+    }
+
+    /// Like [`ProductEdit::apply_in`], for a document that names no market and no locale.
     ///
     /// # Errors
     /// Those of [`ProductEdit::apply_in`].
@@ -221,10 +228,16 @@ impl ProductEdit {
         precondition: &Precondition,
         now: Timestamp,
     ) -> Result<ProductInput, CatalogError> {
-        self.apply_in(&Markets::default(), current, precondition, now)
+        self.apply_in(
+            &Markets::default(),
+            &BTreeSet::new(),
+            current,
+            precondition,
+            now,
+        )
     }
 
-    /// Applies the document to a stored product, or creates one from it, in a shop with these `markets`.
+    /// Applies the document to a stored product, or creates one from it, in a shop with these `markets` and `locales`.
     ///
     /// `precondition` guards the product's own fields, and each variant that the document writes or removes without its `version`.
     /// `now` decides whether a stored sale has ended.
@@ -235,6 +248,7 @@ impl ProductEdit {
     pub fn apply_in(
         &self,
         markets: &Markets,
+        locales: &BTreeSet<String>,
         current: Option<&Product>,
         precondition: &Precondition,
         now: Timestamp,
@@ -254,7 +268,7 @@ impl ProductEdit {
             None => {}
         }
         if current.is_none() || !self.fields.is_empty() || self.kind == EditKind::CompleteLine {
-            input.fields = self.product_fields(current, precondition, &mut errors);
+            input.fields = self.product_fields(locales, current, precondition, &mut errors);
         }
         let public = Audience::Public(ViewContext::default());
         // A public page lacks the values of disabled variants, which must keep their places.
@@ -325,25 +339,46 @@ impl ProductEdit {
     /// Returns the product's own fields after the edit. `precondition` has been checked.
     fn product_fields(
         &self,
+        locales: &BTreeSet<String>,
         current: Option<&Product>,
         precondition: &Precondition,
         errors: &mut Vec<FieldError>,
     ) -> ProductFields {
-        let Some(product) = current else {
-            return fields::of_product(None, &self.fields, self.kind, errors);
-        };
-        let since_last_edit = product.edited.version..=product.revision.version;
-        let has_read_stored = *precondition != Precondition::Any
-            || self
-                .read_version
-                .is_some_and(|version| since_last_edit.contains(&version));
+        let stored = current.map(|product| &product.fields);
+        let has_read_stored = current.is_some_and(|product| {
+            let since_last_edit = product.edited.version..=product.revision.version;
+            *precondition != Precondition::Any
+                || self
+                    .read_version
+                    .is_some_and(|version| since_last_edit.contains(&version))
+        });
         let mut sent = Cow::Borrowed(&self.fields);
-        match description::outdated_form(&product.fields, &sent, has_read_stored) {
-            Ok(Some(outdated)) => drop(sent.to_mut().remove(outdated)),
-            Ok(None) => {}
-            Err(error) => errors.push(error),
+        if let Some(stored) = stored {
+            let markup = stored.description_html.as_deref();
+            match description::outdated_form(&stored.description, markup, &sent, has_read_stored) {
+                Ok(Some(outdated)) => drop(sent.to_mut().remove(outdated)),
+                Ok(None) => {}
+                Err(error) => errors.push(error),
+            }
         }
-        fields::of_product(Some(&product.fields), &sent, self.kind, errors)
+        if self.names_locales() {
+            sent.to_mut().remove("translations");
+        }
+        let mut fields = fields::of_product(stored, &sent, self.kind, errors);
+        if let Some(translations) = self.fields.get("translations") {
+            // The hashes must be those of the sanitized originals. Their errors are reported when the whole input is checked.
+            let mut sanitized = fields.clone();
+            sanitized.check(&mut Vec::new(), stored);
+            let edit = TranslationsEdit {
+                owner: TextOwner::Product,
+                originals: sanitized.originals(),
+                locales,
+                kind: self.kind,
+                has_read_stored,
+            };
+            errors.extend(edit.apply(&mut fields.translations, translations));
+        }
+        fields
     }
 
     /// Finds the stored variant of each edit, by its id or else by its SKU; `None` for a new one.
@@ -407,8 +442,10 @@ impl ProductEdit {
         stored: &[Option<&Variant>],
     ) -> Result<(), CatalogError> {
         let overwrites = |fields: &Object, name: &str| match self.kind {
-            // Naming one market must not discard the others, which may still be recovered from the damaged text.
-            _ if name == "markets" => fields.get(name).is_some_and(Value::is_null),
+            // Naming one market or locale must not discard the others, which may still be recovered from the damaged text.
+            _ if matches!(name, "markets" | "translations") => {
+                fields.get(name).is_some_and(Value::is_null)
+            }
             EditKind::CompleteLine => true,
             EditKind::Create | EditKind::Put => fields.contains_key(name),
             // An object would be merged into the placeholder.

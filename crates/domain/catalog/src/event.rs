@@ -18,7 +18,8 @@ pub const MARKET_TOPIC: &str = "market";
 pub const LOCALE_TOPIC: &str = "locale";
 /// Topic of the search's synonyms in the change feed. Only servers read it.
 pub const SYNONYMS_TOPIC: &str = "synonyms";
-/// State of a category's entry if the change keeps its name, slug and parent, which are all that breadcrumbs depend on.
+/// State of a category's entry if the change keeps its name in every locale, its slug and its parent, which are all
+/// that breadcrumbs depend on.
 pub const SAME_BREADCRUMBS: &str = "same_breadcrumbs";
 
 /// The pages that a change of a product concerns. A consumer could not look them up, because the product may be gone by then.

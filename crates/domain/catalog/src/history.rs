@@ -15,6 +15,7 @@ mod planned;
 pub(crate) mod reads;
 pub(crate) mod record;
 pub(crate) mod runs;
+mod translations;
 mod undo;
 
 use std::sync::Arc;

@@ -40,6 +40,7 @@ mod write;
 mod writer;
 
 pub use catalog::Catalog;
+pub use edit::translations::TranslationPatch;
 pub use edit::{EditKind, FLAT_FIELDS, ProductEdit};
 pub use error::CatalogError;
 pub use event::{
@@ -69,8 +70,8 @@ pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH, MAX_FEATURED, slugify};
 pub use unreadable::{Unreadable, unreadable_in_file};
 pub use variants::{PricedVariants, UNTRACKED_POSTGRES, UNTRACKED_SQLITE};
 pub use view::{
-    Audience, IndexedItem, ItemRecords, MarketEntryView, MarketInputs, ProductDetails, ProductItem,
-    ProductSummary, ProductView, ShownProduct, ShownVariant, StandaloneVariant, VariantView,
-    ViewContext,
+    Audience, CategoryView, IndexedItem, ItemRecords, MarketEntryView, MarketInputs,
+    ProductDetails, ProductItem, ProductSummary, ProductView, ShownProduct, ShownVariant,
+    StandaloneVariant, TranslationView, VariantView, ViewContext,
 };
 pub use write::{ProductInput, Saved, VariantInput, VariantWrite, Write, prepare};

@@ -4,6 +4,7 @@ mod attributes;
 pub mod barcode;
 mod category;
 pub(crate) mod check;
+pub(crate) mod check_texts;
 pub mod currency;
 pub mod html;
 mod image;
@@ -25,6 +26,7 @@ pub use check::{
     pointer_to,
 };
 pub(crate) use check::{check_line, check_text, reject};
+pub use check_texts::TextOwner;
 pub use image::{
     AppliedList, Image, ImageEdit, ImageList, ImagePatch, ImageState, ImportedImages, ListedImage,
     Original, Rendition, StoredImage,

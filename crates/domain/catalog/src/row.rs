@@ -15,7 +15,7 @@ use stanchion_store::{Dialect, StoreError};
 
 use crate::model::{
     Category, FoundVariant, Image, MarketEntries, Price, Private, Product, ProductFields,
-    ProductLink, Revision, Sale, Status, Variant, VariantFields,
+    ProductLink, Revision, Sale, Status, Translations, Variant, VariantFields,
 };
 use crate::sql::json;
 
@@ -46,6 +46,7 @@ pub(crate) const PRODUCT_COLUMNS: &[OfProduct] = &[
     OfProduct::Json("private_attributes", |new| {
         unless_empty(&new.private_attributes)
     }),
+    OfProduct::Json("translations", |new| unless_empty(&new.translations)),
     OfProduct::Json("origin", |new| unless_empty(&new.origin)),
 ];
 
@@ -111,6 +112,7 @@ pub(crate) fn read_product(row: &Row<'_>, id: Uuid) -> Result<Product, StoreErro
             options: reader.json("product_options")?,
             attributes: reader.json("product_attributes")?,
             private_attributes: reader.json("product_private_attributes")?,
+            translations: reader.json("product_translations")?,
             origin: reader.json("product_origin")?,
         },
         variants: Vec::new(),
@@ -223,15 +225,21 @@ pub(crate) fn read_category(row: &Row<'_>) -> Result<Category, StoreError> {
         rule: reader.json("rule")?,
         created_at: row.time("created_at")?,
         old_slugs: reader.json("old_slugs")?,
+        translations: reader.json("translations")?,
     };
     for field in reader.unreadable {
         tracing::warn!(
             category = category.key,
             field,
-            "a category has text that is not UTF-8; replace it"
+            "a category has text that is not UTF-8, or damaged JSON; replace it"
         );
     }
     Ok(category)
+}
+
+/// Reads the column `translations` alone. Damaged ones count as missing.
+pub(crate) fn read_translations(row: &Row<'_>) -> Result<Translations, StoreError> {
+    Reader::new(row).json("translations")
 }
 
 pub(crate) fn read_sale(row: &Row<'_>) -> Result<Option<Sale>, StoreError> {

@@ -10,10 +10,11 @@ use stanchion_kernel::{Timestamp, json};
 use stanchion_store::feed::{Change, Kind};
 use unicode_normalization::char::is_combining_mark;
 
-use crate::model::limits::{MAX_CATEGORY, MAX_SEO_DESCRIPTION};
+use crate::model::check_texts::{TextOwner, check_translations, translated_bytes};
+use crate::model::limits::{MAX_CATEGORY, MAX_CATEGORY_DESCRIPTION, MAX_SEO_DESCRIPTION};
 use crate::model::{
-    Category, CategoryEdit, CategoryInput, FieldError, SavedCategory, check_line, check_text,
-    reject,
+    Category, CategoryEdit, CategoryInput, FieldError, SavedCategory, Translations, check_line,
+    check_text, reject,
 };
 use crate::{CATEGORY_TOPIC, CatalogError, SAME_BREADCRUMBS, Write};
 
@@ -25,8 +26,8 @@ pub const MAX_CATEGORY_DEPTH: usize = 8;
 pub const MAX_FEATURED: usize = 500;
 /// Largest number of featured products of all categories together, which the list of categories contains.
 const MAX_ALL_FEATURED: usize = 50_000;
-/// Largest length of a description, in characters.
-const MAX_DESCRIPTION: usize = 10_000;
+/// Largest size of the translations of all categories together, because the tree is always read as a whole.
+const MAX_ALL_TRANSLATED_BYTES: usize = 64 << 20;
 /// Largest length of a title for search engines, in characters.
 const MAX_SEO_TITLE: usize = 200;
 /// Largest number of old slugs of a category. The oldest one stops working first.
@@ -98,14 +99,16 @@ impl Tree {
             rule: None,
             created_at: self.now,
             old_slugs: Vec::new(),
+            translations: Translations::new(),
         })
     }
 
-    /// Creates or changes a category.
+    /// Creates or changes a category. `translate` changes its translations once it has its new originals, and returns the invalid fields.
     pub(crate) fn put(
         &mut self,
         key: &str,
         edit: &CategoryEdit,
+        translate: impl FnOnce(&mut Category) -> Vec<FieldError>,
     ) -> Result<SavedCategory, CatalogError> {
         let current = self.categories.get(key).cloned();
         let (implied_parent, name) = split(key);
@@ -126,7 +129,7 @@ impl Tree {
         if sent_key.is_some_and(|sent| sent != Some(key)) {
             reject(&mut errors, "/key", "cannot be changed; set `name`");
         }
-        let document = json::without(document, &["key", "created_at"]);
+        let document = json::without(document, &["key", "created_at", "translations"]);
         let input: CategoryInput = json::from_value(&document)?;
         if let Some(parent) = implied_parent
             && errors.is_empty()
@@ -139,7 +142,8 @@ impl Tree {
             .as_ref()
             .map(|category| old_slugs_after(category, &slug))
             .unwrap_or_default();
-        let category = Category {
+        let stored_translations = current.as_ref().map(|category| &category.translations);
+        let mut category = Category {
             key: key.to_owned(),
             name: input.name.unwrap_or_else(|| name.to_owned()),
             slug,
@@ -155,7 +159,15 @@ impl Tree {
                 .as_ref()
                 .map_or(self.now, |category| category.created_at),
             old_slugs,
+            translations: stored_translations.cloned().unwrap_or_default(),
         };
+        errors.extend(translate(&mut category));
+        check_translations(
+            &mut errors,
+            &mut category.translations,
+            TextOwner::Category,
+            stored_translations,
+        );
         self.check(&mut errors, &category);
         if !errors.is_empty() {
             return Err(CatalogError::Invalid(errors));
@@ -183,7 +195,12 @@ impl Tree {
         if !(0..=MAX_POSITION).contains(&new.position) {
             reject(errors, "/position", "must be from 0 to 1,000,000");
         }
-        check_text(errors, "/description", &new.description, MAX_DESCRIPTION);
+        check_text(
+            errors,
+            "/description",
+            &new.description,
+            MAX_CATEGORY_DESCRIPTION,
+        );
         if let Some(title) = &new.seo_title {
             check_line(errors, "/seo_title", title, MAX_SEO_TITLE);
         }
@@ -202,6 +219,18 @@ impl Tree {
             .categories
             .values()
             .filter(|category| category.key != new.key);
+        let translated: usize = others
+            .clone()
+            .chain([new])
+            .map(|category| translated_bytes(&category.translations))
+            .sum();
+        if translated > MAX_ALL_TRANSLATED_BYTES {
+            reject(
+                errors,
+                "/translations",
+                "would bring the translations of all categories above 64 MiB",
+            );
+        }
         if new.featured.len() > MAX_FEATURED {
             reject(errors, "/featured", "must have at most 500 products");
         } else if new.featured.len()
@@ -254,7 +283,10 @@ impl Tree {
         let kind = old.as_ref().map_or(Kind::Created, |_| Kind::Updated);
         let mut change = category_change(&new.key, kind, self.now);
         if old.is_some_and(|old| {
-            old.name == new.name && old.slug == new.slug && old.parent == new.parent
+            old.name == new.name
+                && old.slug == new.slug
+                && old.parent == new.parent
+                && translated_names(&old).eq(translated_names(&new))
         }) {
             change.state = Some(SAME_BREADCRUMBS.into());
         }
@@ -284,6 +316,14 @@ impl Tree {
         }
         slug
     }
+}
+
+/// Iterates over the locales in which a category has a name, and those names.
+fn translated_names(category: &Category) -> impl Iterator<Item = (&String, &String)> {
+    category
+        .translations
+        .iter()
+        .filter_map(|(tag, translation)| Some((tag, translation.texts.name.as_ref()?)))
 }
 
 /// Returns the old slugs that a category has once its slug is `new_slug`.
@@ -344,6 +384,7 @@ pub(crate) fn category_change(key: &str, kind: Kind, now: Timestamp) -> Change {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::edit::translations::TranslationsEdit;
 
     #[test]
     fn only_a_slash_between_words_separates_levels() {
@@ -363,9 +404,22 @@ mod tests {
             (json!({"name": "New"}), None),
             (json!({"slug": "new"}), None),
             (json!({"parent": null}), None),
+            (
+                json!({"translations": {"fr": {"seo_title": "Neuf"}}}),
+                Some(SAME_BREADCRUMBS),
+            ),
+            (json!({"translations": {"fr": {"name": "Neuf"}}}), None),
         ] {
             tree.changes.clear();
-            tree.put("a/b", &CategoryEdit::Patch(patch)).unwrap();
+            let translate = |category: &mut Category| {
+                TranslationsEdit::apply_to_category(
+                    category,
+                    &patch["translations"],
+                    &BTreeSet::from(["fr".to_owned()]),
+                )
+            };
+            tree.put("a/b", &CategoryEdit::Patch(patch.clone()), translate)
+                .unwrap();
             assert_eq!(tree.changes[0].state.as_deref(), expected);
         }
     }

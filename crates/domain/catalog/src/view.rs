@@ -5,6 +5,7 @@
 mod cached;
 mod indexed;
 mod shown;
+mod translations;
 
 use std::collections::BTreeMap;
 
@@ -15,6 +16,7 @@ use utoipa::ToSchema;
 pub use self::cached::MarketInputs;
 pub use self::indexed::{IndexedItem, ItemRecords};
 pub use self::shown::{Audience, ShownProduct, ShownVariant, StandaloneVariant, ViewContext};
+pub use self::translations::{CategoryView, TranslationView};
 use crate::PriorPrices;
 use crate::model::{
     Attributes, Component, Image, Money, OptionValues, Price, PriceRange, ProductOption, Sale,
@@ -77,6 +79,9 @@ pub struct ProductDetails {
     /// Summary for search engines.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seo_description: Option<String>,
+    /// Translated texts by the tag of their locale. Only callers with `catalog:write` get them, with `details=true` or in an export.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub translations: BTreeMap<String, TranslationView>,
     /// Images in order. One that is not ready has no `url`.
     pub images: Vec<Image>,
 }

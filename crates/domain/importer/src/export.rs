@@ -8,7 +8,8 @@ use futures_util::{Stream, TryStreamExt as _};
 use serde::Serialize;
 use stanchion_catalog::{
     Audience, Catalog, CatalogError, MarketEntries, MarketEntryView, Markets, Origin, Private,
-    Product, ProductFields, ProductView, ShownVariant, Status, VariantFields,
+    Product, ProductFields, ProductView, ShownVariant, Status, TranslationView, Translations,
+    VariantFields,
 };
 use stanchion_kernel::Uuid;
 
@@ -29,6 +30,8 @@ pub struct ExportOptions {
 struct WritableProduct {
     #[serde(flatten)]
     fields: ProductFields,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    translations: BTreeMap<String, TranslationView>,
     currency: String,
     variants: Vec<WritableVariant>,
 }
@@ -87,8 +90,10 @@ impl WritableProduct {
                 options: summary.options,
                 attributes: summary.attributes,
                 private_attributes: Private(summary.private_attributes.unwrap_or_default()),
+                translations: Translations::new(),
                 origin: Origin::new(),
             },
+            translations: details.translations,
             currency: currency.to_owned(),
             variants: variants.collect(),
         }
@@ -138,10 +143,12 @@ fn has_market_entries(product: &Product) -> bool {
         .any(|variant| !variant.fields.markets.is_empty())
 }
 
-/// Returns a view whose entries state their currencies, so that another shop cannot take dollars for francs.
+/// Returns a view with translations and market entries. The entries state their currencies, so that another shop cannot
+/// take dollars for francs.
 fn exported_view(product: &Product, audience: Audience<'_>, markets: &Markets) -> ProductView {
     let shown = product.shown_to(audience);
     let mut view = shown.view();
+    view.details.translations = shown.translations();
     if has_market_entries(product) {
         view.variants = shown
             .variants()

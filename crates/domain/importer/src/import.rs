@@ -19,6 +19,7 @@ mod target;
 mod unique;
 mod writer;
 
+use std::collections::BTreeSet;
 use std::io::{self, Read, Seek};
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, OnceLock};
@@ -221,6 +222,8 @@ struct Run {
     currency: OnceLock<String>,
     /// The shop's markets at the start of the import.
     markets: Markets,
+    /// The tags of its locales at that time.
+    locales: BTreeSet<String>,
     /// The SKUs of the file, unless duplicates are allowed.
     seen: Option<SeenSkus>,
     /// What the file has, if it is complete.
@@ -340,9 +343,14 @@ impl Importer {
         let read_shop = async {
             let currency = options.currency_for(self.catalog.currency().await?)?;
             let markets = self.catalog.markets().await.map_err(CatalogError::from)?;
-            Ok::<_, ImportFailure>((currency, markets))
+            let locales = self
+                .catalog
+                .locale_tags()
+                .await
+                .map_err(CatalogError::from)?;
+            Ok::<_, ImportFailure>((currency, markets, locales))
         };
-        let (currency, markets) = read_shop.await.map_err(|cause| ImportError {
+        let (currency, markets, locales) = read_shop.await.map_err(|cause| ImportError {
             committed: ImportSummary::default(),
             cause,
         })?;
@@ -353,6 +361,7 @@ impl Importer {
             target,
             currency: currency.map_or_else(OnceLock::new, OnceLock::from),
             markets,
+            locales,
             seen: (!options.allow_duplicates).then(seen),
             listed: options.complete.then(|| Listed::new(self.ids.next())),
             options,

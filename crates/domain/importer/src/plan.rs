@@ -4,7 +4,7 @@
 //! draft names, and the draft plans its change from them, without I/O. If another client changes one of these products before the plan is
 //! written, the import loads it again and asks for a new plan.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use stanchion_catalog::{Markets, Product, ProductInput};
@@ -42,6 +42,8 @@ pub(crate) struct Context {
     /// The currency of the shop, or else that of the import's options.
     pub currency: Option<String>,
     pub markets: Markets,
+    /// The tags of the shop's locales.
+    pub locales: BTreeSet<String>,
     pub now: Timestamp,
     pub target: Arc<dyn ImportTarget>,
 }

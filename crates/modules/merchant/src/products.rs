@@ -8,6 +8,7 @@ pub(crate) mod save;
 mod shared_writes;
 pub(crate) mod shop_files;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::Deserialize;
@@ -175,10 +176,20 @@ impl Products {
         Ok(self.shop.catalog().markets().await?)
     }
 
+    /// Returns the tags of the shop's locales, if the edit has translations to check against them.
+    async fn locales_for(&self, edit: &ProductEdit) -> Result<BTreeSet<String>, CatalogError> {
+        if !edit.names_locales() {
+            return Ok(BTreeSet::new());
+        }
+        Ok(self.shop.catalog().locale_tags().await?)
+    }
+
     async fn plan_new(&self, edit: &ProductEdit) -> Result<(Write, Counts), CatalogError> {
         let markets = self.markets_for(edit).await?;
+        let locales = self.locales_for(edit).await?;
         let input = edit.apply_in(
             &markets,
+            &locales,
             None,
             &Precondition::Any,
             self.shop.host().clock.now(),

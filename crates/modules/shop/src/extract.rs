@@ -2,7 +2,7 @@
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use stanchion_catalog::{Catalog, CatalogError, Category, is_slug};
+use stanchion_catalog::{Catalog, CatalogError, Category, CategoryView, is_slug};
 use stanchion_kernel::Uuid;
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{QueryParameters, named};
@@ -74,7 +74,7 @@ impl<S: Send + Sync> FromRequestParts<S> for CategoryKey {
 #[derive(Clone, Copy, Debug, serde::Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct CategoryQuery {
-    /// Whether to add `rule` to a category that has one. Requires `catalog:write`
+    /// Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write`
     #[serde(default)]
     pub details: bool,
 }
@@ -94,11 +94,12 @@ impl CategoryQuery {
         Ok(())
     }
 
-    /// Removes the rule unless it was requested. Release 0.2 would reject it in a response that is sent back.
-    pub fn view(self, mut category: Category) -> Category {
-        if !self.details {
-            category.rule = None;
+    /// Omits the details unless they were requested. Release 0.2 would reject them in a response that is sent back.
+    pub fn view(self, category: Category) -> CategoryView {
+        if self.details {
+            category.view_with_details()
+        } else {
+            category.view()
         }
-        category
     }
 }

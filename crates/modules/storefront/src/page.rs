@@ -20,7 +20,7 @@ pub(crate) enum Reader {
     Shopper,
     /// Also gets private fields and disabled variants.
     Editor,
-    /// Also gets the variants' `markets`.
+    /// Also gets `translations` and the variants' `markets`.
     Details,
     /// Also gets the units at each location.
     EditorWithStock,
@@ -34,6 +34,10 @@ impl Reader {
         } else {
             Self::Details
         }
+    }
+
+    fn gets_details(self) -> bool {
+        matches!(self, Self::Details | Self::EditorWithStock)
     }
 
     fn audience(self) -> Audience<'static> {
@@ -88,8 +92,12 @@ impl ProductPage {
         let variants = PageVariant::list(&product, supply, &content.prior, reader);
         let enabled = variants.iter().filter(|shown| shown.variant.enabled);
         let best = enabled.map(|shown| shown.availability).max();
+        let mut details = product.details();
+        if reader.gets_details() {
+            details.translations = product.translations();
+        }
         Self {
-            details: product.details(),
+            details,
             availability: best.unwrap_or(Availability::SoldOut),
             breadcrumbs: content.breadcrumbs.clone(),
             variants,
@@ -115,7 +123,7 @@ impl PageVariant {
         reader: Reader,
     ) -> Vec<Self> {
         let show = |shown: &ShownVariant<'_>| {
-            let view = if matches!(reader, Reader::Details | Reader::EditorWithStock) {
+            let view = if reader.gets_details() {
                 shown.view_with_markets()
             } else {
                 shown.view()

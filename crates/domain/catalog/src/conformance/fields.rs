@@ -4,7 +4,8 @@ use stanchion_kernel::Timestamp;
 use super::Subject;
 use crate::{
     Attributes, Component, EditKind, MarketEntries, Origin, Precondition, Private, Product,
-    ProductEdit, ProductFields, ProductInput, Sale, Status, VariantFields, VariantInput,
+    ProductEdit, ProductFields, ProductInput, Sale, Status, Translations, VariantFields,
+    VariantInput,
 };
 
 /// Fields that all depend on `n`, from 0 to 2. Optional ones are not set for 0.
@@ -22,6 +23,8 @@ fn product_fields(n: usize) -> ProductFields {
         options: Vec::new(),
         attributes: attributes("color", n),
         private_attributes: Private(attributes("supplier", n)),
+        // They have their own rules for merging, and their own cases.
+        translations: Translations::new(),
         origin: Origin::from([("id".to_owned(), format!("product {n}"))]),
     }
 }

@@ -5,14 +5,15 @@
 //! the old text looks like the edit. So the comparison counts only if the client has read what is stored now.
 
 use super::Object;
-use crate::model::{FieldError, ProductFields, html};
+use crate::model::{FieldError, html};
 
 /// Returns the field that the document leaves as it is stored, although it changes the other form to say something else.
 ///
 /// # Errors
 /// If there is such a field, but the client may have read an earlier state of the product.
 pub(super) fn outdated_form(
-    stored: &ProductFields,
+    stored_text: &str,
+    stored_markup: Option<&str>,
     sent: &Object,
     has_read_stored: bool,
 ) -> Result<Option<&'static str>, FieldError> {
@@ -20,8 +21,8 @@ pub(super) fn outdated_form(
     let (Some(text), Some(markup)) = (form("description"), form("description_html")) else {
         return Ok(None);
     };
-    let keeps_text = text == stored.description;
-    let keeps_html = Some(markup) == stored.description_html.as_deref();
+    let keeps_text = text == stored_text;
+    let keeps_html = Some(markup) == stored_markup;
     // An empty form is like an omitted one, unless the client has deleted a text that it had read.
     let has_one_form = markup.is_empty() || (text.is_empty() && !has_read_stored);
     if has_one_form || keeps_text == keeps_html || say_the_same(text, markup) {

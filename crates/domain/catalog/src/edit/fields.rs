@@ -5,10 +5,11 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use stanchion_kernel::json::{self, JsonError};
 
+use super::translations::TranslationPatch;
 use super::{EditKind, Object};
 use crate::model::check::{MAX_ERRORS, TOO_MANY_ATTRIBUTES};
 use crate::model::limits::MAX_ATTRIBUTES;
-use crate::model::{FieldError, MarketEntry, ProductFields, VariantFields, reject};
+use crate::model::{FieldError, MarketEntry, ProductFields, Texts, VariantFields, reject};
 
 const AMOUNTS: [&str; 3] = ["/regular_price", "/sale/price", "/cost"];
 pub(super) const MINOR_UNITS: &str =
@@ -20,20 +21,15 @@ pub(super) fn of_product(
     kind: EditKind,
     errors: &mut Vec<FieldError>,
 ) -> ProductFields {
-    let mut base = stored.cloned();
-    if let Some(base) = &mut base {
-        // The text and the HTML are two forms of one description, so writing one of them discards the other.
-        match (sent.get("description"), sent.get("description_html")) {
-            (Some(_), None) => base.description_html = None,
-            (None, Some(Value::String(html))) if !html.is_empty() => base.description.clear(),
-            _ => {}
-        }
-    }
-    let document = merged(base.as_ref(), sent, kind, &["slug", "options"]);
+    let mut document = merged(stored, sent, kind, &["slug", "options"]);
+    discard_other_description(&mut document, sent);
     let placeholders = json!({"name": "-"});
     let fields = read(document, &placeholders, errors);
     ProductFields {
-        origin: base.map(|base| base.origin).unwrap_or_default(),
+        translations: stored
+            .map(|old| old.translations.clone())
+            .unwrap_or_default(),
+        origin: stored.map(|old| old.origin.clone()).unwrap_or_default(),
         ..fields.unwrap_or_else(|| ProductFields {
             name: "-".to_owned(),
             ..ProductFields::default()
@@ -64,6 +60,28 @@ pub(super) fn of_market_entry(
 ) -> MarketEntry {
     let placeholders = json!({"sale": {"price": 0}});
     read(merged(stored, sent, kind, &[]), &placeholders, errors).unwrap_or_default()
+}
+
+pub(super) fn of_translation(
+    stored: Option<&Texts>,
+    sent: &Object,
+    kind: EditKind,
+    errors: &mut Vec<FieldError>,
+) -> TranslationPatch {
+    let mut document = merged(stored, sent, kind, &[]);
+    discard_other_description(&mut document, sent);
+    read(document, &Value::Null, errors).unwrap_or_default()
+}
+
+/// The text and the HTML are two forms of one description, so writing one of them discards the other.
+fn discard_other_description(document: &mut Value, sent: &Object) {
+    match (sent.get("description"), sent.get("description_html")) {
+        (Some(_), None) => document["description_html"] = Value::Null,
+        (None, Some(Value::String(html))) if !html.is_empty() => {
+            document["description"] = json!("");
+        }
+        _ => {}
+    }
 }
 
 /// Combines the stored fields with those that were sent. A complete line keeps only the stored fields in `lasting`.
@@ -131,7 +149,7 @@ pub(super) fn to_error(error: JsonError) -> FieldError {
 /// Gives a required field or an item of a list a valid value, and removes any other field.
 fn repair(document: &mut Value, pointer: &str, placeholders: &Value) -> Option<()> {
     // Any error inside of these drops the whole field, because a placeholder would cause errors of its own.
-    for field in ["components", "options", "image_ids"] {
+    for field in ["components", "options", "image_ids", "confirm", "outdated"] {
         if pointer.starts_with(&format!("/{field}/")) {
             return document.as_object_mut()?.remove(field).map(drop);
         }

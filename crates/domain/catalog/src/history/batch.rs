@@ -11,7 +11,7 @@ use super::reads::Recorded;
 use super::{ChangeKind, FieldDiff, Planned, SkipReason, Step, Task, undo};
 use crate::owners::{self, Owners};
 use crate::retention::RESTORABLE;
-use crate::row::read_revision;
+use crate::row::{read_revision, read_translations};
 use crate::sql::statement;
 use crate::{
     Catalog, CatalogError, Category, Image, ImageState, Markets, Product, ProductFields,
@@ -23,7 +23,7 @@ const BATCH_BYTES: usize = 256 << 10;
 
 pub(crate) static DELETED: Statement = statement(
     "product_deleted",
-    "SELECT version, updated_at, deleted_at FROM stanchion_catalog.products WHERE id = $1",
+    "SELECT version, updated_at, deleted_at, CAST(translations AS text) AS translations FROM stanchion_catalog.products WHERE id = $1",
 );
 
 /// Some products of a task, with everything that the catalog knows about them.
@@ -43,7 +43,7 @@ pub struct Batch {
 struct Item {
     id: Uuid,
     product: Option<Product>,
-    /// The version and the images of a deleted product that can still be restored.
+    /// The version, images and translations of a deleted product that can still be restored.
     remains: Option<Product>,
     /// The changes to undo, newest first. An import can change a product several times.
     changes: Vec<Recorded>,
@@ -70,6 +70,7 @@ impl Catalog {
         };
         let products = self.stored_products(ids, BATCH_BYTES).await?;
         let mut items = Vec::new();
+        let mut restored_bytes = 0;
         for (&id, product) in ids.iter().zip(products) {
             let changes: Vec<_> = recorded
                 .extract_if(.., |change| change.product_id() == id)
@@ -79,12 +80,16 @@ impl Catalog {
             } else {
                 None
             };
+            restored_bytes += remains.as_ref().map_or(0, Product::json_bytes);
             items.push(Item {
                 id,
                 product,
                 remains,
                 changes,
             });
+            if restored_bytes > BATCH_BYTES {
+                break;
+            }
         }
         Ok(Batch {
             catalog: self.clone(),
@@ -101,10 +106,18 @@ impl Catalog {
     async fn remains(&self, id: Uuid, now: Timestamp) -> Result<Option<Product>, CatalogError> {
         let query = DELETED.query().bind(id);
         let found = query.read(&self.store, |row| {
-            Ok((read_revision(row)?, row.optional_time("deleted_at")?))
+            Ok((
+                read_revision(row)?,
+                read_translations(row)?,
+                row.optional_time("deleted_at")?,
+            ))
         });
-        let revision = match found.await?.pop() {
-            Some((revision, Some(deleted_at))) if now.since(deleted_at) < RESTORABLE => revision,
+        let (revision, translations) = match found.await?.pop() {
+            Some((revision, translations, Some(deleted_at)))
+                if now.since(deleted_at) < RESTORABLE =>
+            {
+                (revision, translations)
+            }
             _ => return Ok(None),
         };
         let images = self.stored_images(id).await?;
@@ -113,7 +126,10 @@ impl Catalog {
             .filter(|image| image.state == ImageState::Ready);
         Ok(Some(Product {
             id,
-            fields: ProductFields::default(),
+            fields: ProductFields {
+                translations,
+                ..ProductFields::default()
+            },
             variants: Vec::new(),
             images: ready
                 .map(|image| Image::placeholder(image.id, image.position))
@@ -387,6 +403,10 @@ impl Batch {
         deletion: &Recorded,
     ) -> Result<Option<Step>, CatalogError> {
         let mut input = undo::restore(remains.id, &deletion.diff)?;
+        input
+            .fields
+            .translations
+            .clone_from(&remains.fields.translations);
         if self.owners.slugs.contains_key(&input.fields.slug) {
             input.fields.slug.clear();
         }

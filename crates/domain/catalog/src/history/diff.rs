@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
 use utoipa::ToSchema;
 
+use super::translations;
 use crate::{
     CatalogError, Category, Origin, Product, ProductFields, StoredImage, Variant, VariantFields,
     Write,
@@ -71,8 +72,9 @@ pub struct CatalogChange {
 /// A field with its values before and after a change.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct FieldDiff {
-    /// Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `images`, or `variant` for an added or
-    /// removed variant.
+    /// Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `translations.TAG.FIELD`, `images`, or
+    /// `variant` for an added or removed variant. A translation's value has its `text`, a description's `html`, and a hash of the
+    /// `original`.
     #[schema(example = "regular_price")]
     pub field: String,
     /// Id of the variant that has the field.
@@ -151,7 +153,11 @@ impl Diff {
         };
         let mut diff = Self::default();
         if write.changes_fields {
-            diff.compare(None, &flatten(&current.fields), &flatten(&write.fields));
+            diff.compare(
+                None,
+                &product_values(&current.fields),
+                &product_values(&write.fields),
+            );
         }
         diff.remove_variants(&write.removed);
         for new in &write.variants {
@@ -169,6 +175,7 @@ impl Diff {
         diff
     }
 
+    /// Leaves out the translations, which stay in the deleted product's row. They thus return even if release 0.2 deletes or restores it.
     pub(crate) fn of_deletion(product: &Product) -> Self {
         let mut diff = Self::between(&flatten(&product.fields), &Values::new());
         diff.currency = Some(product.currency().to_owned());
@@ -304,11 +311,21 @@ pub(super) fn unflatten<T: DeserializeOwned>(values: Values) -> Result<T, Catalo
     Ok(stanchion_kernel::json::from_value(&fields)?)
 }
 
+/// Returns a product's own fields with their translations.
+pub(super) fn product_values(fields: &ProductFields) -> Values {
+    let mut values = flatten(fields);
+    values.extend(translations::flatten(&fields.translations));
+    values
+}
+
 /// Returns the fields that clients set; none for a missing category.
 pub(super) fn category_values(category: Option<&Category>) -> Values {
     let mut values = flatten(&category);
     values.remove("key");
     values.remove("created_at");
+    if let Some(category) = category {
+        values.extend(translations::flatten(&category.translations));
+    }
     values
 }
 
@@ -330,6 +347,7 @@ pub(super) fn fingerprint<'a>(
         options,
         attributes,
         private_attributes,
+        translations,
         slug: _,
         origin: _,
     } = fields;
@@ -355,6 +373,9 @@ pub(super) fn fingerprint<'a>(
     let mut text = crate::sql::json(&(texts, others, variants));
     if !markets.is_empty() {
         text.push_str(&crate::sql::json(&markets));
+    }
+    if !translations.is_empty() {
+        text.push_str(&crate::sql::json(translations));
     }
     blake3::hash(text.as_bytes()).to_hex()[..16].to_owned()
 }

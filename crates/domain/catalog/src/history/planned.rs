@@ -8,8 +8,8 @@ use stanchion_kernel::Uuid;
 use utoipa::ToSchema;
 
 use super::diff::{Diff, Values, category_values};
-use super::{CatalogChange, ChangeKind, ChangeSubject, FieldDiff};
-use crate::{CatalogError, Category, CategoryEdit, FieldError, Product, Write};
+use super::{CatalogChange, ChangeKind, ChangeSubject, FieldDiff, translations};
+use crate::{CatalogError, Category, CategoryEdit, FieldError, Product, Translations, Write};
 
 /// The plan for one product, or for the category that an undo concerns.
 #[derive(Debug, Default)]
@@ -31,7 +31,7 @@ pub struct Planned {
 pub enum Step {
     /// Changes or restores a product.
     Write {
-        /// The product as it was read. A deleted one has neither fields nor variants.
+        /// The product as it was read. A deleted one has no variants, and of its fields only the translations.
         current: Box<Product>,
         /// Its change.
         write: Box<Write>,
@@ -247,14 +247,21 @@ fn describe_invalid(error: &FieldError) -> String {
 }
 
 impl CategoryStep {
-    /// Returns the edit; `None` for a deletion.
+    /// Returns the edit of all but the translations; `None` for a deletion.
     pub(crate) fn to_edit(&self) -> Option<CategoryEdit> {
         // Without it, a new category would get the parent that its key implies.
         let mut patch = json!({"parent": self.wanted.get("parent")});
         for diff in self.diff().fields {
-            patch[diff.field] = diff.after;
+            if !diff.field.starts_with(translations::PREFIX) {
+                patch[diff.field] = diff.after;
+            }
         }
         (!self.wanted.is_empty()).then_some(CategoryEdit::Put(patch))
+    }
+
+    /// Returns the translations that the category should have.
+    pub(crate) fn translations(&self) -> Translations {
+        translations::unflatten(&self.wanted)
     }
 
     fn diff(&self) -> Diff {

@@ -12,10 +12,11 @@ use stanchion_kernel::{Uuid, json};
 use utoipa::PartialSchema;
 
 use super::diff::{
-    Diff, VARIANT, Values, category_values, flatten, is_same_variant, unflatten, value_of,
+    Diff, VARIANT, Values, category_values, flatten, is_same_variant, product_values, unflatten,
+    value_of,
 };
 use super::reads::Recorded;
-use super::{CategoryStep, ChangeKind, FieldDiff, Planned, SkipReason, Step};
+use super::{CategoryStep, ChangeKind, FieldDiff, Planned, SkipReason, Step, translations};
 use crate::{CatalogError, Category, ProductFields, ProductInput, VariantFields, VariantInput};
 
 /// Two forms of one text, which must not be reverted separately.
@@ -44,7 +45,9 @@ pub(super) fn skip_irreversible(diff: &mut Diff, planned: &mut Planned) {
         let name = diff.field.split('.').next().unwrap_or_default();
         let is_known = match diff.variant_id {
             Some(_) => VARIANT_FIELDS.contains(name),
-            None => PRODUCT_FIELDS.contains(name),
+            None => {
+                PRODUCT_FIELDS.contains(name) || translations::parse_name(&diff.field).is_some()
+            }
         };
         if !is_known {
             planned.skip_field(SkipReason::Irreversible, diff);
@@ -78,7 +81,7 @@ pub(super) fn join_repeated_fields(changes: &mut [Recorded]) {
     }
 }
 
-/// Returns a deleted product as it was.
+/// Returns a deleted product as it was, apart from its translations.
 pub(super) fn restore(id: Uuid, diff: &Diff) -> Result<ProductInput, CatalogError> {
     let mut values = Values::new();
     let mut variants = Vec::new();
@@ -113,8 +116,12 @@ pub(super) fn revert_product(
     {
         let first = &fields[0];
         let Some(id) = first.variant_id else {
-            let values = revert(flatten(&input.fields), fields, planned);
+            let (translated, values): (Values, Values) =
+                revert(product_values(&input.fields), fields, planned)
+                    .into_iter()
+                    .partition(|(name, _)| name.starts_with(translations::PREFIX));
             input.fields = ProductFields {
+                translations: translations::unflatten(&translated),
                 origin: take(&mut input.fields.origin),
                 ..unflatten(values)?
             };

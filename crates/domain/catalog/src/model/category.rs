@@ -2,7 +2,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use super::CategoryRule;
+use super::{CategoryRule, Translations};
 
 /// A node in the category tree. It is created automatically when a product first uses it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -43,6 +43,9 @@ pub struct Category {
     /// Earlier slugs that still lead to the category, oldest first. Responses do not include them.
     #[serde(skip)]
     pub old_slugs: Vec<String>,
+    /// Translated texts. A [`CategoryView`](crate::CategoryView) shows them to editors.
+    #[serde(skip)]
+    pub translations: Translations,
 }
 
 /// The fields needed to link to a category.
@@ -85,7 +88,7 @@ pub struct CategoryInput {
     pub rule: Option<CategoryRule>,
 }
 
-/// A change of a category, as JSON with the fields of [`CategoryInput`].
+/// A change of a category, as JSON with the fields of [`CategoryInput`] and `translations`.
 #[derive(Clone, Debug)]
 pub enum CategoryEdit {
     /// Like `Patch`, but creates the category if it is missing.

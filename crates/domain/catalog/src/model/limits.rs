@@ -18,6 +18,8 @@ pub const MAX_DESCRIPTION_HTML: usize = 100_000;
 pub const MAX_SEO_DESCRIPTION: usize = 1_000;
 /// Largest length of a category's key.
 pub const MAX_CATEGORY: usize = 200;
+/// Largest length of a category's description.
+pub const MAX_CATEGORY_DESCRIPTION: usize = 10_000;
 /// Largest number of categories of a product.
 pub const MAX_PRODUCT_CATEGORIES: usize = 32;
 /// Largest number of conditions in a category's rule.

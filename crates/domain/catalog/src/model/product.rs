@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use super::check::{check_attributes, check_identifier, longer_than};
+use super::check::{check_attributes, check_identifier};
+use super::check_texts::{TextOwner, check_description, check_translations, translated_bytes};
 use super::limits::{
-    MAX_CATEGORY, MAX_DESCRIPTION, MAX_DESCRIPTION_HTML, MAX_NAME, MAX_OPTIONS,
-    MAX_PRODUCT_CATEGORIES, MAX_SEO_DESCRIPTION,
+    MAX_CATEGORY, MAX_NAME, MAX_OPTIONS, MAX_PRODUCT_CATEGORIES, MAX_SEO_DESCRIPTION,
 };
 use super::{
-    Attributes, FieldError, Image, Private, ProductOption, Variant, check_line, check_text, html,
+    Attributes, FieldError, Image, Private, ProductOption, Translations, Variant, check_line,
     is_slug, reject,
 };
 
@@ -93,6 +93,9 @@ pub struct ProductFields {
     #[serde(default, skip_serializing_if = "Private::is_default")]
     #[schema(value_type = Attributes)]
     pub private_attributes: Private<Attributes>,
+    /// Translated texts. Documents and responses have them in other forms, without the hashes of the originals.
+    #[serde(skip)]
+    pub translations: Translations,
     /// The importer's notes.
     #[serde(skip)]
     pub origin: Origin,
@@ -211,6 +214,7 @@ impl ProductFields {
             + texts.map(String::len).sum::<usize>()
             + self.attributes.json_bytes()
             + self.private_attributes.json_bytes()
+            + translated_bytes(&self.translations)
     }
 
     /// Checks all fields, sanitizes HTML that is not the `stored` one, and derives a missing description from it.
@@ -220,20 +224,26 @@ impl ProductFields {
             let rule = "must have 1 to 200 letters and digits, optionally separated by `-`, `_`, `.` or `~`, and must not be a UUID";
             reject(errors, "/slug", rule);
         }
-        if stored.is_none_or(|stored| stored.description_html != self.description_html) {
-            self.sanitize(errors);
-        }
-        if let (Some(html), "") = (&self.description_html, &*self.description) {
-            let text = html::to_text(html, false);
-            self.description = text.chars().take(MAX_DESCRIPTION).collect();
-        }
-        check_text(errors, "/description", &self.description, MAX_DESCRIPTION);
+        let stored_html = stored.and_then(|stored| stored.description_html.as_deref());
+        check_description(
+            errors,
+            &mut self.description,
+            &mut self.description_html,
+            stored_html,
+        );
         if let Some(title) = &self.seo_title {
             check_line(errors, "/seo_title", title, MAX_NAME);
         }
         if let Some(summary) = &self.seo_description {
             check_line(errors, "/seo_description", summary, MAX_SEO_DESCRIPTION);
         }
+        let stored_translations = stored.map(|stored| &stored.translations);
+        check_translations(
+            errors,
+            &mut self.translations,
+            TextOwner::Product,
+            stored_translations,
+        );
         self.check_categories(errors);
         if self.options.len() > MAX_OPTIONS {
             self.options.clear();
@@ -241,24 +251,6 @@ impl ProductFields {
         }
         check_attributes(errors, "/attributes", &self.attributes);
         check_attributes(errors, "/private_attributes", &self.private_attributes);
-    }
-
-    fn sanitize(&mut self, errors: &mut Vec<FieldError>) {
-        let Some(sent) = self.description_html.take() else {
-            return;
-        };
-        let fits = |html: &String| !longer_than(html, MAX_DESCRIPTION_HTML);
-        let clean = Some(sent)
-            .filter(fits)
-            .and_then(|text| html::sanitize(&text));
-        match clean.filter(fits) {
-            Some(clean) => self.description_html = Some(clean).filter(|html| !html.is_empty()),
-            None => reject(
-                errors,
-                "/description_html",
-                "must have at most 100,000 characters and 10,000 tags, also after sanitizing",
-            ),
-        }
     }
 
     fn check_categories(&self, errors: &mut Vec<FieldError>) {

@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, HashSet};
 use stanchion_kernel::Uuid;
 
 use super::{
-    MarketEntryView, ProductDetails, ProductItem, ProductSummary, ProductView, VariantView,
+    MarketEntryView, ProductDetails, ProductItem, ProductSummary, ProductView, TranslationView,
+    VariantView,
 };
 use crate::model::{
     FoundVariant, Image, ImageState, Market, MarketEntry, Price, PriceRange, Product, ProductLink,
@@ -263,6 +264,16 @@ impl<'a> ShownProduct<'a> {
             seo_title: fields.seo_title.clone(),
             seo_description: fields.seo_description.clone(),
             images: self.images().cloned().collect(),
+            translations: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the translations if the audience is an editor. Like a variant's markets, they are in a response only on request.
+    pub fn translations(&self) -> BTreeMap<String, TranslationView> {
+        let fields = &self.product.fields;
+        match self.audience {
+            Audience::Editor => TranslationView::of_each(&fields.translations, fields.originals()),
+            Audience::Public(_) => BTreeMap::new(),
         }
     }
 

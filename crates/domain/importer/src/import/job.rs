@@ -239,6 +239,7 @@ impl Job<'_> {
             target: Arc::clone(&self.run.target),
             currency: self.run.currency.get().cloned(),
             markets: self.run.markets.clone(),
+            locales: self.run.locales.clone(),
             now: self.run.importer.store.clock().now(),
         }
     }

@@ -1,5 +1,6 @@
 //! A line of NDJSON, and the reasons to reject a line or a row.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -184,8 +185,10 @@ impl ProductLine {
         {
             // It is unknown whether the line must be complete.
             errors.retain(|error| error.pointer.ends_with("/sku") || error.message != REQUIRED);
-            // The shop's markets are not known here either.
-            errors.retain(|error| !error.pointer.contains("/markets/"));
+            // The shop's markets and locales are not known here either.
+            errors.retain(|error| {
+                !error.pointer.contains("/markets/") && !error.pointer.starts_with("/translations/")
+            });
             let names = ["/sku", "/slug", "/variants"];
             let is_name = |pointer: &str| names.iter().any(|name| pointer.ends_with(name));
             if errors.iter().any(|error| is_name(&error.pointer)) {
@@ -201,6 +204,7 @@ impl ProductLine {
             self.document()?,
             None,
             &Markets::default(),
+            &BTreeSet::new(),
             Timestamp::default(),
         )?;
         FieldError::none_in(input.check(None))?;
@@ -217,6 +221,7 @@ impl ProductLine {
         document: Value,
         current: Option<&Product>,
         markets: &Markets,
+        locales: &BTreeSet<String>,
         now: Timestamp,
     ) -> Result<ProductInput, CatalogError> {
         let edit = ProductEdit::parse(document, self.kind)?;
@@ -224,7 +229,7 @@ impl ProductLine {
             let message = "cannot be imported from NDJSON: import CSV, or send stock counts";
             return Err(FieldError::new("/stock", message).within(variant).into());
         }
-        edit.apply_in(markets, current, &Precondition::Any, now)
+        edit.apply_in(markets, locales, current, &Precondition::Any, now)
     }
 
     /// Finds the one product that the line names.
@@ -254,7 +259,13 @@ impl ProductLine {
         let current = self.find(stored)?;
         let mut document = self.document()?;
         let ignored = context.target.remove_unknown_fields(&mut document)?;
-        let mut applied = self.apply(document, current, &context.markets, context.now);
+        let mut applied = self.apply(
+            document,
+            current,
+            &context.markets,
+            &context.locales,
+            context.now,
+        );
         if let (None, Err(CatalogError::Invalid(errors))) = (current, &mut applied)
             && !self.keys.skus.is_empty()
         {

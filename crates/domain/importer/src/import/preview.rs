@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use stanchion_catalog::{Markets, Product, VariantFields, Write, currency};
+use stanchion_catalog::{Markets, Product, ProductFields, VariantFields, Write, currency};
 use utoipa::ToSchema;
 
 /// Largest number of variants in a preview.
@@ -45,7 +45,7 @@ pub struct FieldChange {
     /// A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
     /// `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
     /// description and attributes have the prefix `variant/`, and its fields in a market `markets/KEY/`. A variant whose new `sku` is
-    /// `null` would be removed.
+    /// `null` would be removed. Translated texts and their `outdated` have the prefix `translations/TAG/`.
     #[schema(example = "regular_price")]
     pub field: String,
     /// Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects with `amount`, `decimal` and
@@ -71,9 +71,9 @@ impl Preview {
         let stored = current.map(Product::currency);
         let currency = stored.or(write.currency.as_deref()).unwrap_or_default();
         let name = &write.fields.name;
-        let product = fields(&json!(write.fields), currency);
+        let product = product_fields(&write.fields, currency);
         if let Some(current) = current.filter(|_| write.is_edited) {
-            let before = fields(&json!(current.fields), currency);
+            let before = product_fields(&current.fields, currency);
             self.add_fields(first, name, false, compare(before, product.clone()));
         }
         let is_main =
@@ -149,6 +149,20 @@ impl Preview {
     fn products(&self) -> MutexGuard<'_, BTreeMap<String, ProductChange>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Returns a product's own fields with their translations.
+fn product_fields(product: &ProductFields, currency: &str) -> BTreeMap<String, Value> {
+    let mut document = json!(product);
+    for (tag, translation) in &product.translations {
+        let mut entry = json!(translation.texts);
+        let outdated = translation.outdated(product.originals());
+        if !outdated.is_empty() {
+            entry["outdated"] = json!(outdated);
+        }
+        document[format!("translations/{tag}")] = entry;
+    }
+    fields(&document, currency)
 }
 
 /// Returns the fields of a variant. Those that a product has too get a prefix.

@@ -56,9 +56,11 @@ impl Products {
     ) -> Result<(Product, Written), ShopError> {
         let catalog = self.shop.catalog();
         let markets = self.markets_for(edit).await?;
+        let locales = self.locales_for(edit).await?;
         let plan = |current: &Product| {
             let input = edit.apply_in(
                 &markets,
+                &locales,
                 Some(current),
                 precondition,
                 self.shop.host().clock.now(),

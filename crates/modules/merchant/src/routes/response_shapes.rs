@@ -2,10 +2,11 @@
 
 use std::sync::LazyLock;
 
-use stanchion_catalog::{Category, CategoryInput};
+use stanchion_catalog::CategoryView;
 use stanchion_storefront::{ProductPage, VariantItem};
 use stanchion_web::ResponseShape;
 
+use super::categories::CategoryPatch;
 use super::locales::{LocaleInput, LocaleView};
 use super::markets::{MarketInput, MarketView};
 use super::products::schemas::{ProductPatch, VariantPatch};
@@ -28,7 +29,7 @@ pub(super) fn variant() -> ResponseShape {
 }
 
 pub(super) fn category() -> ResponseShape {
-    ResponseShape::new::<Category, CategoryInput>(&["key", "created_at"])
+    ResponseShape::new::<CategoryView, CategoryPatch>(&["key", "created_at"])
 }
 
 pub(super) fn shop() -> ResponseShape {

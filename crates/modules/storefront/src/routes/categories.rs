@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::response::Response;
 use serde::Serialize;
-use stanchion_catalog::Category;
+use stanchion_catalog::CategoryView;
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::extract::{CategoryKey, CategoryQuery};
 use stanchion_shop::problems::to_problem;
@@ -23,7 +23,7 @@ use crate::{ListKey, Storefront, json};
 #[derive(Serialize, ToSchema)]
 pub(crate) struct CategoryList {
     /// Categories by key, at most 10,000.
-    items: Vec<Category>,
+    items: Vec<CategoryView>,
 }
 
 /// List categories, sorted by key
@@ -72,13 +72,13 @@ pub(crate) async fn list_categories(
 /// You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront should list the
 /// categories instead.
 #[utoipa::path(get, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey, CategoryQuery),
-    responses((status = 200, description = "The category", body = Category), CategoryProblems))]
+    responses((status = 200, description = "The category", body = CategoryView), CategoryProblems))]
 pub(crate) async fn get_category(
     State(storefront): State<Arc<Storefront>>,
     CategoryKey(key): CategoryKey,
     caller: Caller,
     Query(query): Query<CategoryQuery>,
-) -> Result<Json<Category>, Problem> {
+) -> Result<Json<CategoryView>, Problem> {
     query.authorize(&caller)?;
     let categories = storefront
         .shop

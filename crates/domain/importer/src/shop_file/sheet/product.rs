@@ -277,7 +277,13 @@ fn apply(
     }
     document["variants"] = Value::Array(variants);
     let edit = ProductEdit::parse(document, EditKind::Line)?;
-    let mut input = edit.apply_in(&context.markets, current, &Precondition::Any, context.now)?;
+    let mut input = edit.apply_in(
+        &context.markets,
+        &context.locales,
+        current,
+        &Precondition::Any,
+        context.now,
+    )?;
     // The import checks the product again, but could then only reject all its rows.
     if changes.len() > 1 {
         FieldError::none_in(input.check(current))?;

@@ -1,7 +1,9 @@
 //! Schemas of the documents that a [`ProductEdit`](stanchion_catalog::ProductEdit) reads. They are put together from [`ProductFields`] and
 //! [`VariantFields`], so that they get each new field.
 
-use stanchion_catalog::{FLAT_FIELDS, MarketEntryView, ProductFields, Sale, VariantFields};
+use stanchion_catalog::{
+    FLAT_FIELDS, MarketEntryView, ProductFields, Sale, TranslationPatch, VariantFields,
+};
 use stanchion_kernel::Uuid;
 use utoipa::openapi::schema::{Object, ObjectBuilder, OneOfBuilder, SchemaType, Type};
 use utoipa::openapi::{Ref, RefOr, Schema};
@@ -11,7 +13,7 @@ use crate::products::save::VariantCount;
 
 const PATCH: &str = "Fields to change. Missing fields keep their values, and `null` clears one.";
 
-type Schemas = Vec<(String, RefOr<Schema>)>;
+pub(crate) type Schemas = Vec<(String, RefOr<Schema>)>;
 
 /// A new product.
 pub(crate) struct ProductInput;
@@ -88,7 +90,7 @@ impl PartialSchema for ProductInput {
         let mut product = object::<ProductFields>();
         product.description = Some("A new product with its variants.".to_owned());
         product.properties.extend(object::<Creation>().properties);
-        with_flat_fields::<VariantInput>(product).into()
+        with_flat_fields::<VariantInput>(with_translations(product)).into()
     }
 }
 
@@ -96,7 +98,7 @@ impl PartialSchema for ProductPatch {
     fn schema() -> RefOr<Schema> {
         let mut product = patch_of::<ProductFields>();
         product.properties.extend(object::<Change>().properties);
-        with_flat_fields::<VariantPatch>(product).into()
+        with_flat_fields::<VariantPatch>(with_translations(product)).into()
     }
 }
 
@@ -122,6 +124,7 @@ impl ToSchema for ProductInput {
     fn schemas(schemas: &mut Schemas) {
         ProductFields::schemas(schemas);
         Creation::schemas(schemas);
+        add_translation_schemas(schemas);
     }
 }
 
@@ -129,11 +132,12 @@ impl ToSchema for ProductPatch {
     fn schemas(schemas: &mut Schemas) {
         ProductFields::schemas(schemas);
         Change::schemas(schemas);
+        add_translation_schemas(schemas);
     }
 }
 
 /// Returns the schema of a struct.
-fn object<T: PartialSchema>() -> Object {
+pub(crate) fn object<T: PartialSchema>() -> Object {
     match T::schema() {
         RefOr::T(Schema::Object(object)) => object,
         _ => Object::new(),
@@ -181,6 +185,24 @@ fn map(description: &str) -> RefOr<Schema> {
         .description(Some(description))
         .additional_properties(Some(RefOr::<Schema>::from(value)))
         .into()
+}
+
+/// Adds `translations` to a product or a category. A derived schema cannot allow `null` as a map's value.
+pub(crate) fn with_translations(mut object: Object) -> Object {
+    let translations = ObjectBuilder::new()
+        .schema_type(SchemaType::Array(vec![Type::Object, Type::Null]))
+        .description(Some("Translated texts by the tag of their locale; `null` removes a locale's texts. The other locales stay, even in a `PUT`."))
+        .additional_properties(Some(nullable(&TranslationPatch::name())));
+    object
+        .properties
+        .insert("translations".to_owned(), translations.into());
+    object
+}
+
+/// Adds the schemas that [`with_translations`] refers to.
+pub(crate) fn add_translation_schemas(schemas: &mut Schemas) {
+    TranslationPatch::schemas(schemas);
+    schemas.push((TranslationPatch::name().into(), TranslationPatch::schema()));
 }
 
 fn with_stock(mut variant: Object) -> Object {
