@@ -1,5 +1,7 @@
 //! Texts in several languages.
 
+mod editing;
+mod random_edits;
 mod settings;
 
 use reqwest::Method;

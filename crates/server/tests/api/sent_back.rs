@@ -30,15 +30,22 @@ const STRICT: [&str; 7] = [
 
 /// Fields that responses have gained since 0.2.0, which that release accepts or which a client gets only on request, or after
 /// setting them.
-const HARMLESS_TO_0_2: [(&str, &str); 11] = [
+const HARMLESS_TO_0_2: [(&str, &str); 18] = [
+    ("/v1/categories/{key}", "/locale"),
     ("/v1/categories/{key}", "/rule"),
+    ("/v1/categories/{key}", "/translations"),
     ("/v1/limits/{name}", "/quota"),
     ("/v1/locations/{code}", "/public"),
+    ("/v1/products/{product}", "/labels"),
+    ("/v1/products/{product}", "/locale"),
     ("/v1/products/{product}", "/market"),
+    ("/v1/products/{product}", "/translations"),
+    ("/v1/products/{product}", "/variants/*/locale"),
     ("/v1/products/{product}", "/variants/*/lowest_prior_price"),
     ("/v1/products/{product}", "/variants/*/market"),
     ("/v1/products/{product}", "/variants/*/markets"),
     ("/v1/stock-settings", "/safety_stock"),
+    ("/v1/variants/{id}", "/locale"),
     ("/v1/variants/{id}", "/lowest_prior_price"),
     ("/v1/variants/{id}", "/market"),
     ("/v1/variants/{id}", "/markets"),
@@ -217,7 +224,10 @@ async fn every_response_that_is_sent_back_can_have_unknown_fields_at_any_depth()
         for pointer in objects(&response, "") {
             let path = pointer.replace("/0", "/*");
             let prefix = format!("{path}/");
-            let is_map = !fields.iter().any(|field| field.starts_with(&prefix));
+            let is_map = fields
+                .iter()
+                .filter_map(|field| field.strip_prefix(&prefix))
+                .all(|rest| rest.starts_with('*'));
             if is_map {
                 continue;
             }

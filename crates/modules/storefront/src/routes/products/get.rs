@@ -31,8 +31,8 @@ type Found = Cached<Option<Arc<CachedProduct>>>;
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct PageQuery {
-    /// Whether to read from the database, and to add each variant's `markets` and, with `stock:read`, its `locations`. Requires
-    /// `catalog:write`
+    /// Whether to read from the database, and to add `translations`, each variant's `markets` and, with `stock:read`, its `locations`.
+    /// Requires `catalog:write`
     #[serde(default)]
     details: bool,
     /// Key of a market. The page then has that market's prices and only the variants that are for sale there, without private fields
