@@ -7,6 +7,7 @@ mod index;
 mod inventory;
 mod mapping;
 mod matching;
+mod plain;
 mod planning;
 mod prices;
 mod product;
@@ -31,6 +32,7 @@ pub use self::inventory::{
     ExportedQuantity, Inventory, InventoryLevel, InventoryRow, match_inventory,
 };
 pub use self::mapping::{Column, MappedColumn, Mapping};
+pub use self::plain::{read_plain_rows, write_plain_row};
 pub(crate) use self::prices::has_ended;
 pub use self::reader::Reader;
 pub use self::sheet::{Sheet, SheetColumns, SheetStock};
@@ -165,7 +167,7 @@ impl Warning {
 /// # Errors
 /// [`ShopFileError::Invalid`] for a spreadsheet or an archive, and [`ShopFileError::Columns`] for CSV that fits no format.
 pub fn detect(start: &[u8], mapping: &Mapping) -> Result<Option<Format>, ShopFileError> {
-    Ok(table::header(start, mapping)?.map(|header| header.columns.format))
+    Ok(table::header(start, Some(mapping))?.map(|header| header.columns.format))
 }
 
 /// Warnings by kind.

@@ -32,6 +32,7 @@ const VARIANT: [&str; 9] = [
     "taxable",
 ];
 
+const TRANSLATIONS: &str = "the file has translations, not products: upload it under Translations in the console, or to `POST /v1/translations`";
 const MIXED: &str = "the file mixes Shopify's `Handle` with our columns: choose the format `shopify`, or map the handle to `ignore`";
 
 /// The sections of `columns.txt`, each with its meanings and their normalized texts in order.
@@ -102,6 +103,13 @@ pub(super) struct Columns {
 
 impl Columns {
     pub(super) fn new(headers: &[String], mapping: &Mapping) -> Result<Self, ShopFileError> {
+        let has_header = |name: &str| headers.iter().any(|header| header == name);
+        if ["field", "locale", "translation", "version"]
+            .into_iter()
+            .all(has_header)
+        {
+            return Err(ShopFileError::Invalid(TRANSLATIONS.to_owned()));
+        }
         let stated = mapping.fields(headers).map_err(|reason| {
             Self::named(Format::Stanchion, headers, &vec![None; headers.len()]).refusal(reason)
         })?;
@@ -122,6 +130,15 @@ impl Columns {
             }
             None => Ok(columns),
         }
+    }
+
+    /// Gives no column a meaning.
+    pub(super) fn plain(headers: &[String]) -> Self {
+        Self::named(
+            Format::Stanchion,
+            headers,
+            &vec![Some(IGNORE.to_owned()); headers.len()],
+        )
     }
 
     /// Chooses the format that explains the most columns, among those that the file can have.

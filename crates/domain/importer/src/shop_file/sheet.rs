@@ -6,7 +6,7 @@
 //! Each row repeats the cells of its product. The merchant may change one of them, sort the rows, and delete the column `slug`. So the
 //! import first asks the catalog which rows belong together, and then plans each product from all its rows.
 
-mod cells;
+pub(super) mod cells;
 mod columns;
 mod export;
 mod product;
@@ -21,6 +21,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 pub(super) use self::columns::column;
 use self::columns::{PRICE, market_column};
+pub(super) use self::export::line;
 pub use self::export::{SheetColumns, SheetStock};
 use self::product::SheetProduct;
 use self::row::SheetRow;

@@ -49,7 +49,10 @@ fn utf16(bytes: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Finds the header, which can follow Excel's `sep=;` or the name of a table. Returns `None` if the input is not CSV.
-pub(super) fn header(start: &[u8], mapping: &Mapping) -> Result<Option<Header>, ShopFileError> {
+pub(super) fn header(
+    start: &[u8],
+    mapping: Option<&Mapping>,
+) -> Result<Option<Header>, ShopFileError> {
     if start.starts_with(b"PK\x03\x04") || start.starts_with(b"\xD0\xCF\x11\xE0") {
         let reason = "the file is a ZIP archive or a spreadsheet: unpack it, or save it as CSV";
         return Err(ShopFileError::Invalid(reason.to_owned()));
@@ -73,7 +76,11 @@ pub(super) fn header(start: &[u8], mapping: &Mapping) -> Result<Option<Header>, 
         .iter()
         .map(|header| decode(header.trim_ascii()))
         .collect();
-    match Columns::new(&headers, mapping) {
+    let columns = match mapping {
+        Some(mapping) => Columns::new(&headers, mapping),
+        None => Ok(Columns::plain(&headers)),
+    };
+    match columns {
         // NDJSON whose first line is damaged.
         Err(_) if text.contains('\0') || text.lines().take(3).any(is_json) => Ok(None),
         columns => Ok(Some(Header {
@@ -174,7 +181,11 @@ struct Part<R> {
 
 impl<R: Read + Seek> Part<R> {
     /// Reads the header. A file in UTF-16 takes its size from `utf16_room`.
-    fn open(mut file: R, mapping: &Mapping, utf16_room: &mut u64) -> Result<Self, ShopFileError> {
+    fn open(
+        mut file: R,
+        mapping: Option<&Mapping>,
+        utf16_room: &mut u64,
+    ) -> Result<Self, ShopFileError> {
         let invalid = |reason: &str| ShopFileError::Invalid(reason.to_owned());
         let mut bytes = Vec::new();
         file.rewind()?;
@@ -277,6 +288,11 @@ pub(super) struct Table<R> {
 
 impl<R: Read + Seek> Table<R> {
     pub(super) fn open(files: Vec<R>, mapping: &Mapping) -> Result<Self, ShopFileError> {
+        Self::open_as(files, Some(mapping))
+    }
+
+    /// Without a mapping, the file has no products, so its headers are not interpreted.
+    pub(super) fn open_as(files: Vec<R>, mapping: Option<&Mapping>) -> Result<Self, ShopFileError> {
         let mut utf16_room = MAX_UTF16_BYTES;
         let mut opened = files
             .into_iter()

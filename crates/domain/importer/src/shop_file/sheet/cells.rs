@@ -166,7 +166,7 @@ fn is_special(cell: &str) -> bool {
             && cell.contains(char::is_numeric))
 }
 
-pub(super) fn protect(cell: String) -> String {
+pub(crate) fn protect(cell: String) -> String {
     let is_integer = cell.len() <= MAX_DIGITS
         && cell
             .parse::<u64>()
@@ -179,7 +179,7 @@ pub(super) fn protect(cell: String) -> String {
 }
 
 /// Reverses [`protect`], and removes the white space around a cell.
-pub(super) fn read(cell: &str) -> String {
+pub(crate) fn read(cell: &str) -> String {
     let cell = cell.trim();
     cell.strip_prefix('\'')
         .filter(|rest| is_special(rest))

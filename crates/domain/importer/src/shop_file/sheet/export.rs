@@ -209,7 +209,7 @@ fn time_cell(time: Timestamp) -> String {
     cells::protect(cells::text(&json!(time)).replace(".000000Z", "Z"))
 }
 
-fn line(cells: impl Iterator<Item = impl AsRef<[u8]>>) -> Vec<u8> {
+pub(crate) fn line(cells: impl Iterator<Item = impl AsRef<[u8]>>) -> Vec<u8> {
     let mut writer = csv::WriterBuilder::new()
         .terminator(csv::Terminator::CRLF)
         .from_writer(Vec::new());
