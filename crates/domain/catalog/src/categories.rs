@@ -17,8 +17,9 @@ use crate::model::{
 use crate::reads::visibility;
 use crate::row::read_category;
 use crate::sql::{json, statement, texts};
+use crate::translating::{Entry, Outcome, translate_texts};
 use crate::tree::{Tree, category_change, category_keys};
-use crate::{Catalog, CatalogError, MAX_FEATURED, Write};
+use crate::{Catalog, CatalogError, MAX_FEATURED, TextOwner, Write};
 
 static ALL: Statement = statement(
     "category_list",
@@ -139,6 +140,40 @@ impl Catalog {
         let category = std::slice::from_mut(&mut saved.category);
         self.resolve_featured(category, true).await?;
         Ok(saved)
+    }
+
+    /// Applies translators' entries to the categories with these keys, and returns the outcomes in the same order.
+    pub async fn translate_categories(
+        &self,
+        groups: &[(&str, &[Entry])],
+    ) -> Result<Vec<Vec<Outcome>>, CatalogError> {
+        let mut tx = self.store.begin().await?;
+        let mut tree = lock_tree(&mut tx).await?;
+        let no_edit = CategoryEdit::Patch(serde_json::json!({}));
+        let mut changes = Vec::new();
+        let mut all_outcomes = Vec::new();
+        for &(key, entries) in groups {
+            let before = tree.get(key).cloned();
+            let mut outcomes = Vec::new();
+            let translate = |category: &mut Category| {
+                (category.translations, outcomes) = translate_texts(
+                    TextOwner::Category,
+                    category.originals(),
+                    &category.translations,
+                    entries,
+                );
+                Vec::new()
+            };
+            match tree.put(key, &no_edit, translate) {
+                Ok(saved) => changes.extend(before.map(|before| (before, saved.category))),
+                Err(error) => outcomes = vec![Outcome::failed(&error); entries.len()],
+            }
+            all_outcomes.push(outcomes);
+        }
+        self.record_categories(&mut tx, &changes, tree.now).await?;
+        save(&mut tx, tree).await?;
+        tx.commit().await?;
+        Ok(all_outcomes)
     }
 
     /// Deletes a category without products and subcategories.

@@ -124,6 +124,6 @@ fn read_kind<T: DeserializeOwned + Default>(row: &Row<'_>, column: &str) -> Resu
 }
 
 /// Returns the lowest id after this one. Ranges include their start, because the nil UUID stands for a category.
-fn successor(id: Uuid) -> Uuid {
+pub(crate) fn successor(id: Uuid) -> Uuid {
     Uuid::from_u128(id.as_u128().saturating_add(1))
 }

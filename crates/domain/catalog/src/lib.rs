@@ -32,6 +32,7 @@ mod row;
 mod search_misses;
 mod sql;
 mod synonyms;
+pub mod translating;
 mod tree;
 mod unreadable;
 mod variants;

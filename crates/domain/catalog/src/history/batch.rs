@@ -63,7 +63,10 @@ impl Catalog {
         }
         let (slugs, skus) = former_names(&recorded);
         let owners = owners::find(&self.store, &slugs, &skus).await?;
-        let categories = if ids.contains(&Uuid::nil()) {
+        let categories = if recorded
+            .iter()
+            .any(|change| change.subject.category.is_some())
+        {
             self.categories().await?
         } else {
             Vec::new()
@@ -72,9 +75,7 @@ impl Catalog {
         let mut items = Vec::new();
         let mut restored_bytes = 0;
         for (&id, product) in ids.iter().zip(products) {
-            let changes: Vec<_> = recorded
-                .extract_if(.., |change| change.product_id() == id)
-                .collect();
+            let changes: Vec<_> = recorded.extract_if(.., |change| change.id == id).collect();
             let remains = if product.is_none() && !changes.is_empty() {
                 self.remains(id, now).await?
             } else {

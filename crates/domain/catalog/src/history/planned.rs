@@ -14,7 +14,7 @@ use crate::{CatalogError, Category, CategoryEdit, FieldError, Product, Translati
 /// The plan for one product, or for the category that an undo concerns.
 #[derive(Debug, Default)]
 pub struct Planned {
-    /// Id of the product; the nil UUID for a category.
+    /// Id of the product; for a category, the id under which its change is recorded.
     pub product_id: Uuid,
     /// The write; `None` if nothing changes.
     pub step: Option<Step>,

@@ -107,6 +107,8 @@ pub struct ActionFilter {
 
 /// A stored change.
 pub(super) struct Recorded {
+    /// Id of the product, or the id that stands for a category within the action.
+    pub(super) id: Uuid,
     pub(super) subject: ChangeSubject,
     pub(super) version: i64,
     /// It is empty if it cannot be read.
@@ -259,7 +261,7 @@ impl Catalog {
             .bind(products.last().copied().unwrap_or_default());
         let (changes, has_more) = first_rows(query.read(&self.store, read_change).await?, u32::MAX);
         let covered = match changes.last().filter(|_| has_more) {
-            Some(last) => products.partition_point(|id| *id <= last.product_id()),
+            Some(last) => products.partition_point(|id| *id <= last.id),
             None => products.len(),
         };
         Ok((changes, covered))
@@ -294,11 +296,6 @@ impl ActionView {
 }
 
 impl Recorded {
-    /// Id of the product; the nil UUID for a category.
-    pub(super) fn product_id(&self) -> Uuid {
-        self.subject.product_id.unwrap_or_default()
-    }
-
     fn into_entry(self) -> Option<HistoryEntry> {
         let action = self.action?;
         Some(HistoryEntry {
@@ -343,10 +340,11 @@ pub(super) fn read_action(row: &Row<'_>) -> Result<Action, StoreError> {
 
 fn read_subject(row: &Row<'_>) -> Result<ChangeSubject, StoreError> {
     let id: Uuid = row.get("product_id")?;
+    let category: Option<String> = row.get("category")?;
     Ok(ChangeSubject {
         kind: read_kind(row, "kind")?,
-        product_id: (!id.is_nil()).then_some(id),
-        category: row.get("category")?,
+        product_id: category.is_none().then_some(id),
+        category,
         name: row.lossy_text("name")?,
     })
 }
@@ -354,6 +352,7 @@ fn read_subject(row: &Row<'_>) -> Result<ChangeSubject, StoreError> {
 fn read_change(row: &Row<'_>) -> Result<Counted<Recorded>, StoreError> {
     let has_action = row.get::<Option<String>>("action_kind")?.is_some();
     let change = Recorded {
+        id: row.get("product_id")?,
         subject: read_subject(row)?,
         version: row.get("version")?,
         diff: serde_json::from_str(&row.lossy_text("diff")?).unwrap_or_default(),

@@ -9,6 +9,7 @@ use stanchion_store::{Backend, Statement, Store, StoreError, Transaction as _, T
 
 use super::diff::{Diff, category_values};
 use super::{Action, ChangeKind};
+use crate::query::fingerprint;
 use crate::sql::{json, statement};
 use crate::{Catalog, Category, Private, Product, Write};
 
@@ -95,20 +96,38 @@ impl Catalog {
         after: Option<&Category>,
         now: Timestamp,
     ) -> Result<(), StoreError> {
+        let entry = self.category_entry(before, after, now);
+        insert(&self.store, tx, entry.into_iter().collect()).await
+    }
+
+    /// Records several categories of one action, each before and after its change.
+    pub(crate) async fn record_categories(
+        &self,
+        tx: &mut Tx,
+        changes: &[(Category, Category)],
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
+        let entries = changes
+            .iter()
+            .filter_map(|(before, after)| self.category_entry(Some(before), Some(after), now))
+            .collect();
+        insert(&self.store, tx, entries).await
+    }
+
+    fn category_entry(
+        &self,
+        before: Option<&Category>,
+        after: Option<&Category>,
+        now: Timestamp,
+    ) -> Option<Entry> {
         let kind = ChangeKind::between(before.is_some(), after.is_some());
         let diff = Diff::between(&category_values(before), &category_values(after));
-        let record = after.or(before).and_then(|category| {
-            self.new_record(kind, Some(category.key.clone()), &category.name, &diff)
-        });
-        let Some(record) = record else {
-            return Ok(());
-        };
-        let entry = Entry {
-            product_id: Uuid::nil(),
+        let category = after.or(before)?;
+        Some(Entry {
+            product_id: category_id(&category.key, &diff),
             version: now.as_micros(),
-            record,
-        };
-        insert(&self.store, tx, vec![entry]).await
+            record: self.new_record(kind, Some(category.key.clone()), &category.name, &diff)?,
+        })
     }
 
     fn new_record(
@@ -126,6 +145,22 @@ impl Catalog {
             name: name.to_owned(),
             diff: Private(json(diff)),
         }))
+    }
+}
+
+/// Returns the id that stands for a category within an action, because an undo goes through the action by product id.
+///
+/// Release 0.2 can undo only a category with the nil UUID. But one upload can translate many categories, so a change of translations
+/// alone gets an id from the key, far below those of products.
+fn category_id(key: &str, diff: &Diff) -> Uuid {
+    if diff
+        .fields
+        .iter()
+        .all(|change| change.field.starts_with("translations."))
+    {
+        Uuid::from_u128(u128::from_be_bytes(fingerprint(&key)) >> 64)
+    } else {
+        Uuid::nil()
     }
 }
 
