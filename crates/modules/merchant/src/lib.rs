@@ -6,6 +6,7 @@ mod products;
 mod routes;
 mod sheet;
 mod tasks;
+mod translation_file;
 
 pub use module::Merchant;
 pub use products::import::{Import, ImportFile, ImportInput, StatedImages};

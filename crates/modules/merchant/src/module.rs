@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use stanchion_catalog::translating::UsedLabels;
 use stanchion_shop::Shop;
 use stanchion_storefront::CatalogCache;
 use stanchion_web::{Host, Module, Route};
@@ -14,6 +15,8 @@ pub struct Merchant {
     pub(crate) shop: Shop,
     /// CSV files that wait for their import.
     pub(crate) shop_files: ShopFileQueue,
+    /// The options and attributes that translators get as labels.
+    pub(crate) used_labels: UsedLabels,
 }
 
 impl Merchant {
@@ -23,6 +26,7 @@ impl Merchant {
             products: Products::new(shop, cache),
             shop: shop.clone(),
             shop_files: ShopFileQueue::default(),
+            used_labels: UsedLabels::default(),
         }
     }
 }

@@ -66,6 +66,8 @@ problem_sets! {
     ];
     /// Problems of deleting a category.
     DeleteCategoryProblems = [ProblemKind::NOT_FOUND, ShopProblem::CATEGORY_IN_USE];
+    /// Problems of an upload of translations as a whole.
+    TranslateProblems = [ProblemKind::INVALID_JSON, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION];
     /// Problems of an import as a whole.
     ImportProblems = [ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE];
 }

@@ -7,6 +7,7 @@ pub(crate) mod import;
 pub(crate) mod save;
 mod shared_writes;
 pub(crate) mod shop_files;
+pub(crate) mod translations;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,7 +26,7 @@ use stanchion_store::Tx;
 use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
 use stanchion_storefront::{CatalogCache, Freshness, Written};
 use stanchion_web::idempotency::{KeyedResponse, run_once};
-use tokio::sync::Notify;
+use tokio::sync::{Mutex, Notify};
 
 pub use deletions::WriteOff;
 use save::Counts;
@@ -50,6 +51,8 @@ struct Shared {
     image_lists: ImageLists,
     /// Wakes the task that runs bulk changes.
     action_started: Notify,
+    /// All labels of a locale share one version, so translators take turns instead of making each other start over.
+    label_turn: Mutex<()>,
 }
 
 impl Products {
@@ -62,6 +65,7 @@ impl Products {
             cache: cache.clone(),
             image_lists: ImageLists::new(shop),
             action_started: Notify::new(),
+            label_turn: Mutex::new(()),
         };
         Self {
             shared: Arc::new(shared),

@@ -8,6 +8,7 @@ mod markets;
 mod products;
 pub(crate) mod response_shapes;
 mod shop;
+mod translations;
 mod variants;
 
 use std::sync::Arc;
@@ -26,6 +27,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Merchant>>> {
         of_products(),
         of_prices(),
         of_languages(),
+        of_translations(),
         of_history(),
         of_categories(),
         of_variants(),
@@ -71,6 +73,17 @@ fn of_languages() -> Vec<Route<Arc<Merchant>>> {
         Route::new(routes!(locales::get_locale), EDIT, Reads),
         Route::new(routes!(locales::put_locale), EDIT, Writes)
             .accepts_response(response_shapes::locale()),
+    ]
+}
+
+fn of_translations() -> Vec<Route<Arc<Merchant>>> {
+    vec![
+        Route::new(routes!(translations::list_translations), EDIT, Bulk)
+            .kind(RouteKind::Stream)
+            .compressed(),
+        Route::new(routes!(translations::save_translations), EDIT, Bulk)
+            .kind(RouteKind::Stream)
+            .repeatable(),
     ]
 }
 

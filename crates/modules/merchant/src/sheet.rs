@@ -15,7 +15,7 @@ use stanchion_stock::{DEFAULT_LOCATION, Locations, Stock};
 use crate::products::import::to_catalog;
 
 /// Without it, Excel reads the file in the legacy encoding of the computer.
-const BYTE_ORDER_MARK: &str = "\u{FEFF}";
+pub(crate) const BYTE_ORDER_MARK: &str = "\u{FEFF}";
 
 /// Exports the products with these `ids`, or without any the whole catalog, as CSV with one row for each variant. With `stock` it has the
 /// two columns of quantities, and the time at which they were read.

@@ -7,7 +7,7 @@ use stanchion_web::auth::Scope;
 use crate::world::{Fetch as _, Pending as _, World, problem, product};
 
 /// Writes that even a late repeat cannot harm.
-const REPEATABLE: [&str; 8] = [
+const REPEATABLE: [&str; 9] = [
     "cancel_action",
     "cancel_job",
     "complete_job",
@@ -16,6 +16,7 @@ const REPEATABLE: [&str; 8] = [
     "extend_job_lease",
     "preview_action",
     "return_tokens",
+    "save_translations",
 ];
 
 /// Returns a body with which an operation that declares the header gets as far as reading it.

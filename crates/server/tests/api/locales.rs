@@ -3,6 +3,7 @@
 mod editing;
 mod random_edits;
 mod settings;
+mod translators;
 
 use reqwest::Method;
 use serde_json::Value;

@@ -25,6 +25,7 @@ use tokio::sync::mpsc;
 use tokio_util::io::{ReaderStream, StreamReader};
 
 use self::input::Source;
+pub(crate) use self::input::spool;
 pub use self::input::{Import, ImportFile, ImportInput};
 use self::inventory::InventoryImport;
 pub(super) use self::stock::applied;

@@ -14,23 +14,23 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 pub struct ShopFileQueue(Arc<Mutex<()>>);
 
 /// The right to read a shop file. The next file starts when the last clone is dropped.
-pub(super) type Turn = Arc<OwnedMutexGuard<()>>;
+pub(crate) type Turn = Arc<OwnedMutexGuard<()>>;
 
 impl ShopFileQueue {
     /// Waits until all earlier files are imported.
-    pub(super) async fn wait(&self) -> Turn {
+    pub(crate) async fn wait(&self) -> Turn {
         Arc::new(Arc::clone(&self.0).lock_owned().await)
     }
 }
 
 /// A file that keeps its turn, because the thread that reads it can outlive the request.
-pub(super) struct AdmittedFile {
+pub(crate) struct AdmittedFile {
     file: File,
     _turn: Turn,
 }
 
 impl AdmittedFile {
-    pub(super) fn new(file: File, turn: &Turn) -> Self {
+    pub(crate) fn new(file: File, turn: &Turn) -> Self {
         Self {
             file,
             _turn: Arc::clone(turn),

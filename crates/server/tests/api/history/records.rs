@@ -124,12 +124,20 @@ async fn every_route_that_changes_the_catalog_is_recorded(shop: Shop) {
     let variant = shop.get("/v1/products/a").await["variants"][0].clone();
     let new_variant = json!({"variants": [{"sku": "a2", "regular_price": 1}]});
     let raise = json!({"operation": {"type": "add_to_price", "amount": 1}, "product_ids": [id]});
+    shop.request(Method::PUT, "/v1/locales/fr")
+        .json(&json!({}))
+        .fetch()
+        .created()
+        .await;
+    let mut row = shop.get("/v1/translations?locale=fr").await["items"][0].clone();
+    row["translation"] = json!("Lampes");
     let mut covered = BTreeSet::from(UNRECORDED.map(str::to_owned));
     let mut image = String::new();
     for (route, body) in [
         ("POST /v1/products", product("b", "active")),
         ("POST /v1/catalog/import", product("c", "active")),
         ("POST /v1/actions", raise),
+        ("POST /v1/translations", json!({"items": [row]})),
         ("PUT /v1/products/{product}", json!({"name": "Torch"})),
         ("PATCH /v1/products/{product}", new_variant),
         ("PUT /v1/variants/{id}", json!({"cost": 1})),

@@ -212,7 +212,7 @@ async fn read_start(stream: &mut Stream) -> io::Result<Vec<u8>> {
 }
 
 /// Copies a stream to a file without a name, which not even a killed process leaves behind. The copy takes its size from `room`.
-async fn spool(
+pub(crate) async fn spool(
     ImportFile { stream, file }: ImportFile,
     directory: &Path,
     room: &mut u64,
