@@ -14,8 +14,9 @@ use crate::history::CategoryStep;
 use crate::model::{
     Category, CategoryEdit, CategoryLink, FieldError, SavedCategory, Translations, reject,
 };
+use crate::pages::Breadcrumb;
 use crate::reads::visibility;
-use crate::row::read_category;
+use crate::row::{read_breadcrumb, read_category};
 use crate::sql::{json, statement, texts};
 use crate::translating::{Entry, Outcome, translate_texts};
 use crate::tree::{Tree, category_change, category_keys};
@@ -99,6 +100,15 @@ impl Catalog {
         &self,
         key_or_slug: &str,
     ) -> Result<Vec<CategoryLink>, CatalogError> {
+        let path = self.breadcrumbs(key_or_slug).await?;
+        Ok(path.into_iter().map(|breadcrumb| breadcrumb.link).collect())
+    }
+
+    /// Like [`Catalog::category_path`], with the translated names.
+    pub(crate) async fn breadcrumbs(
+        &self,
+        key_or_slug: &str,
+    ) -> Result<Vec<Breadcrumb>, CatalogError> {
         let wanted = vec![key_or_slug.to_owned()];
         let mut paths = self.reads.category_paths.read(wanted).await?;
         Ok(paths.pop().unwrap_or_default())
@@ -368,7 +378,7 @@ fn changed_rows(tree: &Tree) -> String {
 pub(crate) async fn paths(
     store: Store,
     wanted: Vec<String>,
-) -> Result<Vec<Vec<CategoryLink>>, StoreError> {
+) -> Result<Vec<Vec<Breadcrumb>>, StoreError> {
     let mut unique = wanted.clone();
     unique.sort_unstable();
     unique.dedup();
@@ -379,20 +389,13 @@ pub(crate) async fn paths(
 }
 
 /// Reads a row of [`PATH`]: the wanted key or slug, and one category of its path.
-pub(crate) fn read_link(row: &Row<'_>) -> Result<(String, CategoryLink), StoreError> {
-    let link = CategoryLink {
-        key: row.lossy_text("key")?,
-        name: row.lossy_text("name")?,
-        slug: row.lossy_text("slug")?,
-    };
-    Ok((row.get("wanted")?, link))
+pub(crate) fn read_link(row: &Row<'_>) -> Result<(String, Breadcrumb), StoreError> {
+    Ok((row.get("wanted")?, read_breadcrumb(row)?))
 }
 
 /// Returns the path of each wanted key or slug.
-pub(crate) fn group_links(
-    links: Vec<(String, CategoryLink)>,
-) -> HashMap<String, Vec<CategoryLink>> {
-    let mut paths: HashMap<String, Vec<CategoryLink>> = HashMap::new();
+pub(crate) fn group_links(links: Vec<(String, Breadcrumb)>) -> HashMap<String, Vec<Breadcrumb>> {
+    let mut paths: HashMap<String, Vec<Breadcrumb>> = HashMap::new();
     for (key_or_slug, link) in links {
         paths.entry(key_or_slug).or_default().push(link);
     }

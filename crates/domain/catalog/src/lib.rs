@@ -55,7 +55,7 @@ pub use locales::{LocaleEdit, SavedLocale};
 pub use markets::{MAX_MARKETS, MarketEdit, Markets, SavedMarket};
 pub use migrations::MIGRATIONS;
 pub use model::*;
-pub use pages::{PageContent, PartialPage, SKUS_OF_PRODUCTS};
+pub use pages::{Breadcrumb, PageContent, PartialPage, SKUS_OF_PRODUCTS};
 pub use popularity::View;
 pub use precondition::Precondition;
 pub use prices::{
@@ -71,8 +71,8 @@ pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH, MAX_FEATURED, slugify};
 pub use unreadable::{Unreadable, unreadable_in_file};
 pub use variants::{PricedVariants, UNTRACKED_POSTGRES, UNTRACKED_SQLITE};
 pub use view::{
-    Audience, CategoryView, IndexedItem, ItemRecords, MarketEntryView, MarketInputs,
-    ProductDetails, ProductItem, ProductSummary, ProductView, ShownProduct, ShownVariant,
-    StandaloneVariant, TranslationView, VariantView, ViewContext,
+    Audience, CategoryView, IndexedItem, ItemRecords, MarketEntryView, ProductDetails, ProductItem,
+    ProductSummary, ProductView, ShownProduct, ShownVariant, StandaloneVariant, TranslationView,
+    VariantView, ViewContext, ViewInputs,
 };
 pub use write::{ProductInput, Saved, VariantInput, VariantWrite, Write, prepare};

@@ -3,6 +3,8 @@
 //! A page needs the stock of the product's SKUs, the path of its main category and the prior prices of its variants. Waiting for the
 //! product to learn those keys would cost a round trip. So each statement looks them up from the product's id, and all share one flight.
 
+use std::collections::BTreeMap;
+
 use stanchion_kernel::Uuid;
 use stanchion_store::postgres::{Executor as _, Flight, PgQuery, query};
 use stanchion_store::query::Row;
@@ -24,16 +26,25 @@ pub struct PageContent {
     /// The product.
     pub product: Product,
     /// Its main category with the ancestors, from the top level down.
-    pub breadcrumbs: Vec<CategoryLink>,
+    pub breadcrumbs: Vec<Breadcrumb>,
     /// The prior prices of its variants.
     pub prior: PriorPrices,
+}
+
+/// One category on the path to a product.
+#[derive(Clone, Debug)]
+pub struct Breadcrumb {
+    /// The category with its original name.
+    pub link: CategoryLink,
+    /// Its translated names, by the tag of their locale.
+    pub names: BTreeMap<String, String>,
 }
 
 /// A product and the parts of its page that have been read with it. Pass it to [`Catalog::complete_page`].
 #[derive(Debug)]
 pub struct PartialPage {
     product: Product,
-    breadcrumbs: Option<Vec<CategoryLink>>,
+    breadcrumbs: Option<Vec<Breadcrumb>>,
     prior: Option<PriorPrices>,
 }
 
@@ -106,7 +117,7 @@ impl Catalog {
         self.check_readable(&product)?;
         let breadcrumbs = match (page.breadcrumbs, product.fields.main_category()) {
             (Some(breadcrumbs), _) => breadcrumbs,
-            (None, Some(main)) => self.category_path(main).await?,
+            (None, Some(main)) => self.breadcrumbs(main).await?,
             (None, None) => Vec::new(),
         };
         let prior = match page.prior {
@@ -182,7 +193,7 @@ mod tests {
                 };
                 let variant = &page.product.variants[0];
                 assert!(skus.contains(&variant.fields.sku));
-                assert_eq!(page.breadcrumbs[0].key, name);
+                assert_eq!(page.breadcrumbs[0].link.key, name);
                 assert_eq!(page.prior.complete(variant.id).unwrap().amount, lowest);
             }
         }

@@ -7,7 +7,8 @@ use stanchion_kernel::Uuid;
 use stanchion_store::{SharedReads, Store, StoreError};
 
 use crate::find::Finder;
-use crate::model::{CategoryLink, Product, Status};
+use crate::model::{Product, Status};
+use crate::pages::Breadcrumb;
 use crate::{categories, owners, reads, variants};
 
 #[derive(Debug)]
@@ -17,7 +18,7 @@ pub(crate) struct ReadBatcher {
     pub(crate) statuses: SharedReads<String, Option<Status>, StoreError>,
     pub(crate) slug_owners: SharedReads<String, Option<Uuid>, StoreError>,
     pub(crate) variant_owners: SharedReads<Uuid, Option<Uuid>, StoreError>,
-    pub(crate) category_paths: SharedReads<String, Vec<CategoryLink>, StoreError>,
+    pub(crate) category_paths: SharedReads<String, Vec<Breadcrumb>, StoreError>,
 }
 
 impl ReadBatcher {

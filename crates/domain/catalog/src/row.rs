@@ -14,9 +14,10 @@ use stanchion_store::query::Row;
 use stanchion_store::{Dialect, StoreError};
 
 use crate::model::{
-    Category, FoundVariant, Image, MarketEntries, Price, Private, Product, ProductFields,
-    ProductLink, Revision, Sale, Status, Translations, Variant, VariantFields,
+    Category, CategoryLink, FoundVariant, Image, MarketEntries, Price, Private, Product,
+    ProductFields, ProductLink, Revision, Sale, Status, Translations, Variant, VariantFields,
 };
+use crate::pages::Breadcrumb;
 use crate::sql::json;
 
 /// A column that stores a field of `T`: its name, and its value.
@@ -205,6 +206,22 @@ pub(crate) fn read_found_variant(row: &Row<'_>) -> Result<FoundVariant, StoreErr
         product,
         image: image.map(Image::with_url),
         is_unreadable: !reader.unreadable.is_empty(),
+    })
+}
+
+/// Reads a row of `categories/path.sql`.
+pub(crate) fn read_breadcrumb(row: &Row<'_>) -> Result<Breadcrumb, StoreError> {
+    let mut reader = Reader::new(row);
+    Ok(Breadcrumb {
+        link: CategoryLink {
+            key: reader.text("key")?,
+            name: reader.text("name")?,
+            slug: reader.text("slug")?,
+        },
+        names: read_translations(row)?
+            .into_iter()
+            .filter_map(|(tag, translation)| Some((tag, translation.texts.name?)))
+            .collect(),
     })
 }
 

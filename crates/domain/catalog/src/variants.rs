@@ -14,8 +14,8 @@ use crate::query::{check_count, check_limit, fingerprint, normalized};
 use crate::row::{read_found_variant, read_status};
 use crate::sql::{json, statement, texts};
 use crate::{
-    Catalog, CatalogError, FoundVariant, MAX_PAGE_BYTES, Market, Page, PriorPrices, Status,
-    VariantQuery,
+    Catalog, CatalogError, Fallbacks, FoundVariant, MAX_PAGE_BYTES, Market, Page, PriorPrices,
+    Status, VariantQuery,
 };
 
 /// Query for the SKUs of variants that do not track their stock, as a subquery on SQLite.
@@ -63,6 +63,7 @@ struct Find {
     with_images: bool,
     end: String,
     market: Option<String>,
+    locale_tags: Option<String>,
 }
 
 impl Find {
@@ -71,6 +72,8 @@ impl Find {
         self.features.extend(self.with_images.then_some("image"));
         self.features
             .extend(self.market.is_some().then_some("market"));
+        self.features
+            .extend(self.locale_tags.is_some().then_some("locale"));
         let query = FIND.query_with(&self.features);
         let query = match self.id {
             Some(id) => query.bind(id),
@@ -82,7 +85,12 @@ impl Find {
             .bind(i64::from(self.limit))
             .bind(self.end)
             .bind(self.market.unwrap_or_default())
+            .bind(self.locale_tags.unwrap_or_default())
     }
+}
+
+fn tags_json(locale: &Fallbacks) -> String {
+    json(&locale.tags().collect::<Vec<_>>())
 }
 
 impl Catalog {
@@ -121,17 +129,20 @@ impl Catalog {
         Ok(in_order(&self.find_variants(find).await?, skus))
     }
 
-    /// Reads variants with their exact prices, and optionally the market with this key. It reads no prior prices.
+    /// Reads variants with their exact prices, and optionally the market with this key. With `locale`, their products' names are
+    /// translated. It reads no prior prices.
     pub async fn priced_variants(
         &self,
         skus: &[&str],
         market: Option<&str>,
+        locale: Option<&Fallbacks>,
         with_images: bool,
     ) -> Result<PricedVariants, CatalogError> {
         let find = Find {
             features: vec!["skus"],
             skus: texts(skus),
             market: market.map(str::to_owned),
+            locale_tags: locale.map(tags_json),
             with_images,
             ..Find::default()
         };
@@ -158,6 +169,7 @@ impl Catalog {
         postgres: &Postgres,
         skus: &[&str],
         market: Option<&str>,
+        locale: Option<&Fallbacks>,
         details: bool,
         also: PgQuery<T>,
     ) -> Result<(PricedVariants, Vec<T>), StoreError> {
@@ -165,6 +177,7 @@ impl Catalog {
             features: vec!["skus", "clock"],
             skus: texts(skus),
             market: market.map(str::to_owned),
+            locale_tags: locale.map(tags_json),
             with_images: details,
             ..Find::default()
         };
@@ -236,6 +249,7 @@ impl Catalog {
             end: end.clone().unwrap_or_default(),
             id: None,
             market: None,
+            locale_tags: None,
             skus: texts(&normalized(&query.skus)),
             barcodes: texts(&query.barcodes),
             after: after.clone().unwrap_or_default(),

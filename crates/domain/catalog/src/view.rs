@@ -4,6 +4,7 @@
 
 mod cached;
 mod indexed;
+mod localized;
 mod shown;
 mod translations;
 
@@ -13,14 +14,14 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-pub use self::cached::MarketInputs;
+pub use self::cached::ViewInputs;
 pub use self::indexed::{IndexedItem, ItemRecords};
 pub use self::shown::{Audience, ShownProduct, ShownVariant, StandaloneVariant, ViewContext};
 pub use self::translations::{CategoryView, TranslationView};
 use crate::PriorPrices;
 use crate::model::{
-    Attributes, Component, Image, Money, OptionValues, Price, PriceRange, ProductOption, Sale,
-    Status,
+    Attributes, Component, Image, LabelGroup, Money, OptionValues, Price, PriceRange,
+    ProductOption, Sale, Status,
 };
 
 /// The fields that a product has both on its page and in a list.
@@ -40,12 +41,22 @@ pub struct ProductSummary {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub market: Option<String>,
+    /// With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
+    /// reject this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub locale: Option<String>,
     /// Keys of its categories. The first one is the main category.
     pub categories: Vec<String>,
     /// The options that tell its variants apart, in order.
     pub options: Vec<ProductOption>,
     /// Further properties by name.
     pub attributes: Attributes,
+    /// With the parameter `locale`: translations of the options and attributes in this response, by their names. Show the original of
+    /// anything that is missing here.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub labels: Option<BTreeMap<String, LabelGroup>>,
     /// Attributes that only callers with `catalog:write` get.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -128,6 +139,11 @@ pub struct VariantView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub market: Option<String>,
+    /// With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
+    /// reject this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub locale: Option<String>,
     /// Stock keeping unit, unique in the shop.
     pub sku: String,
     /// Its value for each option.

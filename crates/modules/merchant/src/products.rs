@@ -162,7 +162,7 @@ impl Products {
                     ids: Some(vec![id]),
                     slug,
                     is_complete: matches!(keyed, KeyedResponse::First(_)),
-                    has_market: false,
+                    ..Written::default()
                 },
                 Err(_) => Written::default(),
             }
@@ -305,7 +305,12 @@ impl Products {
         tag: &LanguageTag,
         edit: LocaleEdit,
     ) -> Result<SavedLocale, ShopError> {
-        Ok(self.shop.catalog().put_locale(tag, edit).await?)
+        let put = async { Ok(self.shop.catalog().put_locale(tag, edit).await?) };
+        let written = Written {
+            has_locale: true,
+            ..Vec::new().into()
+        };
+        self.cache().write(put, |_| written).await
     }
 
     fn forget_statuses(&self, variants: &[Variant]) {

@@ -2,8 +2,9 @@ mod audit;
 mod codec;
 mod follow;
 mod load;
-mod markets;
 mod pending;
+mod tables;
+mod views;
 mod written;
 
 use std::sync::Arc;
@@ -15,11 +16,11 @@ use futures_util::TryFutureExt as _;
 use futures_util::future::try_join_all;
 use stanchion_cache::{Cache, CacheConfig, Cached, Invalidator, Need, Redis, Source};
 use stanchion_catalog::{
-    Catalog, CatalogError, ListQuery, MAX_LIMIT, MarketInputs, Markets, PageContent, Product,
-    Revision, Sort,
+    Catalog, CatalogError, ListQuery, Locales, MAX_LIMIT, Markets, PageContent, Product, Revision,
+    Sort, ViewInputs,
 };
 use stanchion_guard::Class;
-use stanchion_kernel::{Entropy, Timestamp, Uuid};
+use stanchion_kernel::{Entropy, Uuid};
 use stanchion_shop::problems::{from_catalog, to_problem};
 use stanchion_shop::{CachePolicy, CacheSection, Shop, ShopError};
 use stanchion_stock::Stock;
@@ -31,8 +32,9 @@ use stanchion_web::{CompressOnce, Guard, Host, Problem};
 
 use crate::page::{PageReads, ProductPage, Reader};
 use audit::Auditor;
-use markets::EncodedInputs;
 use pending::PendingWrites;
+use tables::TableCache;
+use views::EncodedInputs;
 pub use written::Written;
 
 /// Topic in the change feed of entries that an operator removes. The key is the id of a product, or [`ALL`].
@@ -40,8 +42,8 @@ pub(crate) const PURGE: &str = "cache";
 pub(crate) const ALL: &str = "*";
 /// Share of the memory that lists get, and slugs too: one part of this number.
 const SMALL_SHARE: u64 = 8;
-/// Room for the single entry with all markets. Its content is not weighed, because it must always fit.
-const MARKETS_BYTES: u64 = 4096;
+/// Room for the single entry with all markets or all locales. Its content is not weighed, because it must always fit.
+const TABLE_BYTES: u64 = 4096;
 
 /// Requirement of a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,20 +94,24 @@ pub struct CachedProduct {
     pub has_private_parts: bool,
     /// The compressed document, after the first request for it.
     pub compressed: CompressOnce,
-    market_inputs: EncodedInputs,
+    view_inputs: EncodedInputs,
 }
 
 impl CachedProduct {
     /// Approximate size. A quarter is added as an estimate for the compressed document.
     fn bytes(&self) -> usize {
-        self.json.len() * 5 / 4 + self.market_inputs.json.len()
+        self.json.len() * 5 / 4 + self.view_inputs.json.len()
     }
 
     fn new(content: PageContent, page: &ProductPage) -> Result<Self, CatalogError> {
         let json = json(page)?;
         let product = content.product;
         Ok(Self {
-            market_inputs: EncodedInputs::new(&MarketInputs::new(&product, &content.prior))?,
+            view_inputs: EncodedInputs::new(&ViewInputs::new(
+                &product,
+                &content.prior,
+                &content.breadcrumbs,
+            ))?,
             main_category: product.fields.main_category().map(str::to_owned),
             hash: body_hash(&json),
             json,
@@ -158,6 +164,8 @@ pub enum ListKey {
         all: bool,
         /// Whether it contains their rules.
         details: bool,
+        /// With `locale`: the tags of the locales that its texts come from, best first.
+        locales: Option<Vec<String>>,
     },
 }
 
@@ -166,15 +174,8 @@ pub enum ListKey {
 enum PageKey {
     /// The shop's own page of a product.
     Shop(Uuid),
-    /// A page that is [computed](CatalogCache::in_market) from the shop's.
-    InMarket {
-        /// The hashes of that page and of its [`MarketInputs`].
-        hashes: [u64; 2],
-        market: String,
-        version: i64,
-        /// A version can be used a second time after a restore.
-        updated_at: Timestamp,
-    },
+    /// A page that is [computed](CatalogCache::view) from the shop's, with the hashes of that page, its [`ViewInputs`] and the context.
+    View([u64; 3]),
 }
 
 type Products = Cache<PageKey, Option<Arc<CachedProduct>>, Problem>;
@@ -195,7 +196,8 @@ pub struct CatalogCache {
     /// The product that has a slug, or else the last one that had it.
     slugs: Slugs,
     lists: Lists,
-    markets: Cache<(), Markets, Problem>,
+    markets: TableCache<Markets>,
+    locales: TableCache<Locales>,
     pending_products: Arc<PendingWrites<Uuid>>,
     pending_slugs: Arc<PendingWrites<String>>,
     auditor: Arc<Auditor>,
@@ -269,7 +271,14 @@ impl CatalogCache {
             entropy.clone(),
         );
         let markets = Cache::new(
-            cache("markets", MARKETS_BYTES, Duration::ZERO),
+            cache("markets", TABLE_BYTES, Duration::ZERO),
+            |(), _| 0,
+            Arc::clone(&age),
+            clock.clone(),
+            entropy.clone(),
+        );
+        let locales = Cache::new(
+            cache("locales", TABLE_BYTES, Duration::ZERO),
             |(), _| 0,
             Arc::clone(&age),
             clock.clone(),
@@ -293,6 +302,7 @@ impl CatalogCache {
             slugs,
             lists,
             markets,
+            locales,
             pending_products: Arc::default(),
             pending_slugs: Arc::default(),
             store: store.clone(),
@@ -325,11 +335,12 @@ impl CatalogCache {
         Self::purge(store, Some(Uuid::nil())).await
     }
 
-    /// Loads the markets, and the `count` most popular public products with their slugs. Returns the number of products. The guard does not
-    /// limit these loads, because the server does not accept requests yet.
+    /// Loads the markets, the locales, and the `count` most popular public products with their slugs. Returns the number of products. The
+    /// guard does not limit these loads, because the server does not accept requests yet.
     pub async fn warm(&self, count: u32) -> Result<u32, Arc<Problem>> {
         self.invalidator.started().await;
-        self.markets.warm(&(), || self.query_markets()).await?;
+        self.warm_table(&self.markets).await?;
+        self.warm_table(&self.locales).await?;
         let mut query = ListQuery {
             public_only: true,
             sort: Some(Sort::Popular),

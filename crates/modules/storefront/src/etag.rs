@@ -7,7 +7,8 @@ use stanchion_shop::Shop;
 use stanchion_web::conditional::{ETag, Tags, required_if_match};
 use stanchion_web::problem::Problem;
 
-/// Ends the tag of a market's page. `If-Match` does not accept it, because saving that page would turn francs into euros.
+/// Ends the tag of a page in a market or a locale. `If-Match` does not accept it, because saving that page would turn francs into euros,
+/// or translations into originals.
 const VIEW_SUFFIX: &str = ".view";
 
 /// Entity tag of a product: the incarnation of the database, the revision, and the hash of the body. `If-None-Match` compares all of it,
@@ -22,7 +23,7 @@ pub fn etag_of(shop: &Shop, variant: Option<Uuid>, revision: Revision, hash: u64
     with_suffix(shop, revision, hash, &id)
 }
 
-/// Like [`etag`], for a page in a market. It works only in `If-None-Match`.
+/// Like [`etag`], for a page in a market or a locale. It works only in `If-None-Match`.
 pub(crate) fn view_etag(shop: &Shop, revision: Revision, hash: u64) -> ETag {
     with_suffix(shop, revision, hash, VIEW_SUFFIX)
 }

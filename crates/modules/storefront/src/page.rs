@@ -4,8 +4,8 @@ mod reads;
 
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
-    Audience, CategoryLink, Market, MarketInputs, PageContent, PriorPrices, Product,
-    ProductDetails, ShownProduct, ShownVariant, VariantView, ViewContext,
+    Audience, CategoryLink, PageContent, PriorPrices, Product, ProductDetails, ShownProduct,
+    ShownVariant, VariantView, ViewContext, ViewInputs,
 };
 use stanchion_shop::{Availability, Supply};
 use stanchion_stock::{StockRow, Units};
@@ -99,17 +99,31 @@ impl ProductPage {
         Self {
             details,
             availability: best.unwrap_or(Availability::SoldOut),
-            breadcrumbs: content.breadcrumbs.clone(),
+            breadcrumbs: content
+                .breadcrumbs
+                .iter()
+                .map(|breadcrumb| breadcrumb.link.clone())
+                .collect(),
             variants,
         }
     }
 
-    /// Turns the shopper's page into that of a market; `None` if nothing is for sale there.
-    pub(crate) fn in_market(mut self, market: &Market, inputs: &MarketInputs) -> Option<Self> {
-        let variants = self.variants.iter_mut().map(|shown| &mut shown.variant);
-        inputs.apply(market, &mut self.details, variants);
-        self.variants.retain(|shown| shown.variant.enabled);
-        self.availability = self.variants.iter().map(|shown| shown.availability).max()?;
+    /// Turns the shopper's page into that of a market, a locale or both; `None` if nothing is for sale in that market.
+    pub(crate) fn into_view(
+        mut self,
+        context: ViewContext<'_>,
+        inputs: &ViewInputs,
+    ) -> Option<Self> {
+        if let Some(market) = context.market {
+            let variants = self.variants.iter_mut().map(|shown| &mut shown.variant);
+            inputs.apply_market(market, &mut self.details, variants);
+            self.variants.retain(|shown| shown.variant.enabled);
+            self.availability = self.variants.iter().map(|shown| shown.availability).max()?;
+        }
+        if let Some(locale) = context.locale {
+            let variants = self.variants.iter_mut().map(|shown| &mut shown.variant);
+            inputs.apply_locale(locale, &mut self.details, variants, &mut self.breadcrumbs);
+        }
         Some(self)
     }
 }

@@ -5,6 +5,7 @@ mod cached_list;
 mod caching;
 mod categories;
 mod changes;
+mod locale;
 mod products;
 mod search;
 mod variants;

@@ -89,9 +89,12 @@ impl QueryError {
             Self::Duplicate => return duplicate(name),
             Self::Invalid(_) if name == "cursor" => return ProblemKind::INVALID_CURSOR.into(),
             Self::Missing(missing) => T::error_detail(missing),
-            // Serde's message repeats the value, which can be long.
+            // Serde's message repeats the value, which can be long. Those of our own types only say what it must be.
             Self::Invalid(message) => T::error_detail(name).or_else(|| {
-                let (_, expected) = message.rsplit_once(", expected ")?;
+                let expected = match message.strip_prefix("must be ") {
+                    Some(expected) => expected,
+                    None => message.rsplit_once(", expected ")?.1,
+                };
                 Some(format!("`{name}` must be {expected}"))
             }),
         };

@@ -17,7 +17,7 @@ WITH RECURSIVE path (wanted, key, depth) AS (
     SELECT wanted, (SELECT parent FROM stanchion_catalog.categories WHERE key = path.key), depth + 1
     FROM path WHERE key IS NOT NULL AND depth < 8
 )
-SELECT path.wanted, c.key, c.name, c.slug FROM path
-CROSS JOIN LATERAL (SELECT key, name, slug FROM stanchion_catalog.categories WHERE key = path.key OFFSET 0) AS c --? postgres
+SELECT path.wanted, c.key, c.name, c.slug, CAST(c.translations AS text) AS translations FROM path
+CROSS JOIN LATERAL (SELECT key, name, slug, translations FROM stanchion_catalog.categories WHERE key = path.key OFFSET 0) AS c --? postgres
 CROSS JOIN stanchion_catalog.categories AS c ON c.key = path.key --? !postgres
 ORDER BY path.depth DESC

@@ -94,6 +94,11 @@ impl Fallbacks {
         &self.0
     }
 
+    /// Iterates over their tags, best first.
+    pub fn tags(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(|locale| locale.tag.as_str())
+    }
+
     /// Returns the tag that marks a view: that of the best locale, or else [`LanguageTag::ORIGINAL`].
     pub fn tag(&self) -> &str {
         self.0

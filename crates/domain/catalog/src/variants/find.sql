@@ -1,5 +1,13 @@
 -- Reads variants without the other variants of their products.
-SELECT {variant}, p.slug AS product_slug, p.name AS product_name, p.status AS product_status,
+SELECT {variant}, p.slug AS product_slug, p.status AS product_status,
+    p.name AS product_name, --? !locale
+    -- The name in the first of the locales $7 that has one. All translations of a cart's products could take megabytes.
+    coalesce(( --? locale
+        SELECT p.translations -> tag.value ->> 'name' --? locale
+        FROM json_array_elements_text($7::text::json) WITH ORDINALITY AS tag (value, key) --? locale postgres
+        FROM json_each(CASE WHEN json_valid(p.translations) THEN $7 END) AS tag --? locale !postgres
+        WHERE p.translations -> tag.value ->> 'name' IS NOT NULL ORDER BY tag.key LIMIT 1 --? locale
+    ), p.name) AS product_name, --? locale
     clock_timestamp() AS read_at, --? clock
     m.key AS market_key, m.currency AS market_currency, m.version AS market_version, m.updated_at AS market_updated_at, --? market
     m.status, m.rate, m.rounding_step, m.rounding_ending, m.follows_sales, --? market
@@ -30,7 +38,7 @@ SELECT {variant}, p.slug AS product_slug, p.name AS product_name, p.status AS pr
     ) AS image --? image
     CAST(NULL AS text) AS image --? !image
 FROM stanchion_catalog.variants AS v
-CROSS JOIN LATERAL (SELECT slug, name, status FROM stanchion_catalog.products WHERE id = v.product_id OFFSET 0) AS p --? postgres
+CROSS JOIN LATERAL (SELECT slug, name, status, translations FROM stanchion_catalog.products WHERE id = v.product_id OFFSET 0) AS p --? postgres
 CROSS JOIN stanchion_catalog.products AS p ON p.id = v.product_id --? !postgres
 LEFT JOIN stanchion_catalog.markets AS m ON m.key = $6 --? market
 WHERE true

@@ -1,7 +1,7 @@
-//! A market's view of a product that is only at hand as the shop's public view.
+//! A market's or a locale's view of a product that is only at hand as the shop's public view.
 //!
-//! The cache holds that view, and not the stored product with its private fields. A market can only change prices and remove variants, so
-//! the view and a few more numbers are enough for all markets, at any rate.
+//! The cache holds that view, and not the stored product with its private fields. A market can only change prices and remove variants, and
+//! a locale only replaces texts. So the view, a few more numbers and the translations are enough for all of them.
 
 use std::collections::BTreeMap;
 
@@ -11,18 +11,26 @@ use stanchion_kernel::Uuid;
 use super::shown::{Offer, hidden_images};
 use super::{Audience, ProductDetails, VariantView, ViewContext};
 use crate::model::arrange_options;
-use crate::{Market, MarketEntries, PriceTimeline, PriorPrices, Product};
+use crate::{
+    Breadcrumb, CategoryLink, Fallbacks, Market, MarketEntries, PriceTimeline, PriorPrices,
+    Product, Texts,
+};
 
-/// What the markets need to know about a product's variants besides their public view. It contains the prices of private markets.
+/// What markets and locales need to know about a product besides its public view. It contains the prices of private markets, and the texts
+/// of draft locales.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct MarketInputs {
+pub struct ViewInputs {
     entries: BTreeMap<Uuid, MarketEntries>,
     timelines: BTreeMap<Uuid, PriceTimeline>,
+    /// By the tag of their locale.
+    texts: BTreeMap<String, Texts>,
+    /// By the key of their category, and then by tag.
+    breadcrumb_names: BTreeMap<String, BTreeMap<String, String>>,
 }
 
-impl MarketInputs {
-    /// Collects the inputs of the enabled variants.
-    pub fn new(product: &Product, prior: &PriorPrices) -> Self {
+impl ViewInputs {
+    /// Collects the translations, and the inputs of the enabled variants.
+    pub fn new(product: &Product, prior: &PriorPrices, breadcrumbs: &[Breadcrumb]) -> Self {
         let mut inputs = Self::default();
         for variant in product
             .variants
@@ -37,21 +45,34 @@ impl MarketInputs {
                 inputs.timelines.insert(variant.id, timeline.clone());
             }
         }
+        for (tag, translation) in &product.fields.translations {
+            inputs.texts.insert(tag.clone(), translation.texts.clone());
+        }
+        for Breadcrumb { link, names } in breadcrumbs {
+            if !names.is_empty() {
+                inputs
+                    .breadcrumb_names
+                    .insert(link.key.clone(), names.clone());
+            }
+        }
         inputs
     }
 
     /// Whether the public view alone is enough.
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty() && self.timelines.is_empty()
+        self.entries.is_empty()
+            && self.timelines.is_empty()
+            && self.texts.is_empty()
+            && self.breadcrumb_names.is_empty()
     }
 
-    /// Returns the variants' own entries. Unlike their timelines, these change only together with the product.
-    pub fn into_entries(self) -> BTreeMap<Uuid, MarketEntries> {
-        self.entries
+    /// Returns what two reads of an unchanged page have in common, which is everything but the timelines.
+    pub fn into_comparable(self) -> impl PartialEq {
+        (self.entries, self.texts, self.breadcrumb_names)
     }
 
     /// Turns the shop's public view into a market's. Variants that are not for sale there become disabled, and the caller must drop them.
-    pub fn apply<'a>(
+    pub fn apply_market<'a>(
         &self,
         market: &Market,
         details: &mut ProductDetails,
@@ -78,6 +99,33 @@ impl MarketInputs {
             shown.iter().map(|variant| &variant.options),
         );
         summary.market = Some(market.key.clone());
+    }
+
+    /// Translates a public view. Apply the market first, or `labels` would reveal the values of variants that it does not sell.
+    pub fn apply_locale<'a>(
+        &self,
+        locale: &Fallbacks,
+        details: &mut ProductDetails,
+        variants: impl Iterator<Item = &'a mut VariantView>,
+        breadcrumbs: &mut [CategoryLink],
+    ) {
+        let mut attributes = Vec::new();
+        for variant in variants {
+            variant.locale = Some(locale.tag().to_owned());
+            attributes.push(&variant.attributes);
+        }
+        let texts = locale.texts(|tag| self.texts.get(tag));
+        details
+            .summary
+            .translate(locale, &texts, attributes.into_iter());
+        details.translate(texts);
+        for link in breadcrumbs {
+            if let Some(names) = self.breadcrumb_names.get(&link.key)
+                && let Some(name) = locale.tags().find_map(|tag| names.get(tag))
+            {
+                link.name.clone_from(name);
+            }
+        }
     }
 
     fn reprice(&self, market: &Market, variant: &mut VariantView) {

@@ -102,6 +102,8 @@ impl ProductRecord<'_> {
             attributes,
             private_attributes: _,
             market: _,
+            locale: _,
+            labels: _,
             version,
             created_at,
             updated_at,
@@ -230,6 +232,7 @@ impl VariantRecord<'_> {
             attributes,
             private_attributes: _,
             market: _,
+            locale: _,
             version,
         } = view;
         let markets: Vec<_> = entries

@@ -12,25 +12,41 @@ use super::{
     VariantView,
 };
 use crate::model::{
-    FoundVariant, Image, ImageState, Market, MarketEntry, Price, PriceRange, Product, ProductLink,
-    Sale, ShopPrice, Variant, arrange_options,
+    Fallbacks, FoundVariant, Image, ImageState, Market, MarketEntry, Price, PriceRange, Product,
+    ProductLink, Sale, ShopPrice, Texts, Variant, arrange_options,
 };
 
 /// Number of images in an item of a list: one to show, and one for when the pointer is over it.
 pub(super) const ITEM_IMAGES: usize = 2;
 
-/// Everything besides the product that a public view depends on. The default has the shop's own prices.
+/// Everything besides the product that a public view depends on. The default has the shop's own prices and texts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ViewContext<'a> {
     /// The market that decides the prices and what is for sale.
     pub market: Option<&'a Market>,
+    /// The locales that decide the texts.
+    pub locale: Option<&'a Fallbacks>,
 }
 
 impl<'a> ViewContext<'a> {
     /// Creates a context. The caller must check that the reader may see the market.
     pub const fn new(market: Option<&'a Market>) -> Self {
-        Self { market }
+        Self {
+            market,
+            locale: None,
+        }
+    }
+
+    /// Sets the locales. They may include drafts only if the reader is an editor.
+    #[must_use]
+    pub const fn with_locale(self, locale: Option<&'a Fallbacks>) -> Self {
+        Self { locale, ..self }
+    }
+
+    /// Returns the tag that marks the products and variants of a view.
+    pub fn locale_tag(self) -> Option<&'a str> {
+        self.locale.map(Fallbacks::tag)
     }
 
     /// Returns the market's key, which marks the products and variants of a view.
@@ -149,10 +165,10 @@ impl<'a> Audience<'a> {
         }
     }
 
-    fn market_key(self) -> Option<&'a str> {
+    fn context(self) -> ViewContext<'a> {
         match self {
-            Self::Public(context) => context.market_key(),
-            Self::Editor => None,
+            Self::Public(context) => context,
+            Self::Editor => ViewContext::default(),
         }
     }
 
@@ -187,7 +203,10 @@ impl Variant {
             amount: self.price.amount,
             currency: &self.price.currency,
         };
-        let own = audience.market_key().map(|key| self.market_entry(key));
+        let own = audience
+            .context()
+            .market_key()
+            .map(|key| self.market_entry(key));
         ShownVariant {
             variant: self,
             audience,
@@ -235,12 +254,14 @@ impl<'a> ShownProduct<'a> {
     pub fn summary(&self) -> ProductSummary {
         let product = self.product;
         let fields = &product.fields;
-        ProductSummary {
+        let mut summary = ProductSummary {
             id: product.id,
             slug: fields.slug.clone(),
             name: fields.name.clone(),
             status: fields.status,
-            market: self.audience.market_key().map(str::to_owned),
+            market: self.audience.context().market_key().map(str::to_owned),
+            locale: None,
+            labels: None,
             categories: fields.categories.clone(),
             options: arrange_options(
                 &fields.options,
@@ -251,13 +272,24 @@ impl<'a> ShownProduct<'a> {
             version: product.revision.version,
             created_at: product.created_at,
             updated_at: product.revision.updated_at,
+        };
+        if let Some(locale) = self.audience.context().locale {
+            let attributes = self
+                .variants()
+                .map(|shown| &shown.variant.fields.attributes);
+            summary.translate(locale, &self.texts(locale), attributes);
         }
+        summary
+    }
+
+    fn texts(&self, locale: &Fallbacks) -> Texts {
+        locale.texts(|tag| Some(&self.product.fields.translations.get(tag)?.texts))
     }
 
     /// Returns everything but the variants.
     pub fn details(&self) -> ProductDetails {
         let fields = &self.product.fields;
-        ProductDetails {
+        let mut details = ProductDetails {
             summary: self.summary(),
             description: fields.description.clone(),
             description_html: fields.description_html.clone(),
@@ -265,7 +297,11 @@ impl<'a> ShownProduct<'a> {
             seo_description: fields.seo_description.clone(),
             images: self.images().cloned().collect(),
             translations: BTreeMap::new(),
+        };
+        if let Some(locale) = self.audience.context().locale {
+            details.translate(self.texts(locale));
         }
+        details
     }
 
     /// Returns the translations if the audience is an editor. Like a variant's markets, they are in a response only on request.
@@ -347,7 +383,8 @@ impl<'a> ShownVariant<'a> {
         VariantView {
             id: variant.id,
             product_id: variant.product_id,
-            market: audience.market_key().map(str::to_owned),
+            market: audience.context().market_key().map(str::to_owned),
+            locale: audience.context().locale_tag().map(str::to_owned),
             sku: fields.sku.clone(),
             options: fields.options.clone(),
             position: fields.position.unwrap_or_default(),

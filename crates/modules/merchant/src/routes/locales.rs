@@ -13,6 +13,7 @@ use serde_json::{Map, Value};
 use stanchion_catalog::{CatalogError, LabelGroup, LanguageTag, Locale, LocaleEdit, LocaleStatus};
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::problems::to_problem;
+use stanchion_storefront::{CacheHeaders, Freshness, with_status};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::{required_version, versioned};
 use stanchion_web::describe::OptionalIfMatch;
@@ -138,10 +139,21 @@ impl<S: Send + Sync> FromRequestParts<S> for LocaleTag {
 pub(crate) async fn list_locales(
     State(merchant): State<Arc<Merchant>>,
     caller: Caller,
+    request: CacheHeaders,
 ) -> Result<Response, Problem> {
     let is_editor = can_read_inactive(&caller);
-    let locales = merchant.shop.catalog().locales().await?;
+    let freshness = if is_editor {
+        Freshness::Latest
+    } else {
+        request.freshness.unwrap_or(Freshness::Known)
+    };
+    let locales = merchant
+        .products
+        .cache()
+        .locales(freshness, &caller)
+        .await?;
     let items = locales
+        .value
         .iter()
         .filter(|locale| is_editor || locale.is_public())
         .map(|locale| LocaleItem {
@@ -150,12 +162,13 @@ pub(crate) async fn list_locales(
             version: is_editor.then_some(locale.version),
         })
         .collect();
-    Ok(versioned(
+    let response = versioned(
         merchant.shop.host(),
         "/v1/locales",
         None,
         &LocaleList { items },
-    ))
+    );
+    Ok(with_status(response, locales.source))
 }
 
 /// Get a locale with its labels

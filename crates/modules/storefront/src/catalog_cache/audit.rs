@@ -3,7 +3,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use metrics::{Counter, counter};
-use stanchion_catalog::MarketInputs;
+use stanchion_catalog::ViewInputs;
 use stanchion_kernel::Uuid;
 
 use super::{CachedProduct, CatalogCache, PageKey};
@@ -92,10 +92,10 @@ impl CatalogCache {
         let content = |page: Arc<CachedProduct>| {
             (
                 page.json.clone(),
-                page.market_inputs
+                page.view_inputs
                     .decode()
                     .ok()
-                    .map(MarketInputs::into_entries),
+                    .map(ViewInputs::into_comparable),
                 page.has_private_parts,
             )
         };

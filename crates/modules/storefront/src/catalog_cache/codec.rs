@@ -30,10 +30,10 @@ pub(super) const LISTS: Codec<ListKey, Arc<CachedList>> = Codec {
     read: |json| Some(CachedList::new(json.clone())),
 };
 
-/// Size of the two flags, the id, the version, the time, and the lengths of the slug, the category and the markets' inputs.
+/// Size of the two flags, the id, the version, the time, and the lengths of the slug, the category and the views' inputs.
 const HEADER: usize = 2 + 16 + 8 + 8 + 3 * 8;
 
-/// Writes the flags and numbers, the slug, the main category, the markets' inputs and the JSON. A missing product is empty.
+/// Writes the flags and numbers, the slug, the main category, the views' inputs and the JSON. A missing product is empty.
 fn write_product(product: &Option<Arc<CachedProduct>>) -> Vec<u8> {
     let Some(product) = product else {
         return Vec::new();
@@ -42,7 +42,7 @@ fn write_product(product: &Option<Arc<CachedProduct>>) -> Vec<u8> {
     let parts = [
         product.slug.as_bytes(),
         category.as_bytes(),
-        &product.market_inputs.json[..],
+        &product.view_inputs.json[..],
     ];
     let length: usize = parts.iter().map(|part| part.len()).sum();
     let mut bytes = Vec::with_capacity(HEADER + length + product.json.len());
@@ -73,7 +73,7 @@ fn read_product(bytes: &Bytes) -> Option<Option<Arc<CachedProduct>>> {
     let product = CachedProduct {
         json: bytes.slice_ref(json),
         hash: body_hash(json),
-        market_inputs: EncodedInputs::from_json(bytes.slice_ref(inputs)),
+        view_inputs: EncodedInputs::from_json(bytes.slice_ref(inputs)),
         id: Uuid::from_bytes(*id),
         slug,
         main_category: Some(category).filter(|key| !key.is_empty()),
@@ -110,7 +110,7 @@ mod tests {
             let product = CachedProduct {
                 json: Bytes::from_static(b"{}"),
                 hash: body_hash(b"{}"),
-                market_inputs: EncodedInputs::from_json(Bytes::from_static(b"[{},{}]")),
+                view_inputs: EncodedInputs::from_json(Bytes::from_static(b"[{},{}]")),
                 id: Uuid::from_u128(6),
                 slug: "größe".to_owned(),
                 main_category: is_public.then(|| "Men/Tops".to_owned()),

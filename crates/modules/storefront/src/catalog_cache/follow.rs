@@ -5,7 +5,9 @@ use std::convert::Infallible;
 
 use serde_json::json;
 use stanchion_cache::Changes;
-use stanchion_catalog::{CATEGORY_TOPIC, MARKET_TOPIC, ProductState, SAME_BREADCRUMBS, TOPIC};
+use stanchion_catalog::{
+    CATEGORY_TOPIC, LOCALE_TOPIC, MARKET_TOPIC, ProductState, SAME_BREADCRUMBS, TOPIC,
+};
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Entry, Kind};
 use stanchion_store::query::{Query, Row};
@@ -48,7 +50,8 @@ impl CatalogCache {
                 self.products.forget_all();
                 self.slugs.forget_all();
                 self.lists.forget_all();
-                self.reload_markets();
+                self.reload_table(&self.markets);
+                self.reload_table(&self.locales);
             }
             Changes::One(entry) => self.apply(entry, &forgotten),
         };
@@ -62,8 +65,12 @@ impl CatalogCache {
     fn apply(&self, entry: &Entry, forgotten: &mpsc::Sender<Forgotten>) {
         let change = &entry.change;
         let transaction = entry.transaction;
-        if change.topic == MARKET_TOPIC || (change.topic == PURGE && change.key == ALL) {
-            self.reload_markets();
+        let purges_all = change.topic == PURGE && change.key == ALL;
+        if change.topic == MARKET_TOPIC || purges_all {
+            self.reload_table(&self.markets);
+        }
+        if change.topic == LOCALE_TOPIC || purges_all {
+            self.reload_table(&self.locales);
         }
         if change.topic == CATEGORY_TOPIC {
             self.lists.forget_all_after(transaction);

@@ -21,6 +21,8 @@ pub struct Written {
     pub is_complete: bool,
     /// Whether a market has changed.
     pub has_market: bool,
+    /// Whether a locale has changed.
+    pub has_locale: bool,
 }
 
 impl From<Vec<Uuid>> for Written {
@@ -147,7 +149,10 @@ impl CatalogCache {
         }
         self.lists.make_stale();
         if written.has_market {
-            self.reload_markets();
+            self.reload_table(&self.markets);
+        }
+        if written.has_locale {
+            self.reload_table(&self.locales);
         }
         // Not every caller knows the new slug.
         self.slugs.make_stale();

@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Json;
@@ -6,9 +7,9 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
-    Audience, Catalog, CatalogError, FoundVariant, Image, Market, Markets, Money, OptionValues,
-    PartialPriorPrice, Price, PricedVariants, PriorPrices, ProductLink, Variant, ViewContext,
-    normalize_sku,
+    Audience, Catalog, CatalogError, Fallbacks, FoundVariant, Image, LabelGroup, LanguageTag,
+    Market, Markets, Money, OptionValues, PartialPriorPrice, Price, PricedVariants, PriorPrices,
+    ProductLink, Variant, ViewContext, normalize_sku,
 };
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_shop::access::{can_read, find_market};
@@ -21,6 +22,7 @@ use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
 
+use super::locale::read_fallbacks;
 use crate::Storefront;
 use crate::problems::AvailabilityProblems;
 
@@ -55,6 +57,14 @@ struct Offer {
     /// The variant's value for each option.
     #[schema(value_type = std::collections::BTreeMap<String, String>, example = json!({"Size": "M"}))]
     options: OptionValues,
+    /// With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    locale: Option<String>,
+    /// With the parameter `locale`: translations of `options`, by their names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    labels: Option<BTreeMap<String, LabelGroup>>,
     price: Price,
     /// With `details=true`: the lowest price of the 30 days before the sale began. It is missing unless the variant has been public
     /// since the start of those days.
@@ -101,6 +111,9 @@ pub(crate) struct AvailabilityQuery {
     location: Option<String>,
     /// Key of a market. Prices are then in its currency, and variants that are not for sale there are left out
     market: Option<String>,
+    /// A language tag such as `fr-CH`. The products' names are then translated, and each item has `labels`
+    #[param(value_type = Option<String>)]
+    locale: Option<LanguageTag>,
 }
 
 impl QueryParameters for AvailabilityQuery {
@@ -144,9 +157,16 @@ pub(crate) async fn get_availability(
     query.check()?;
     let skus: Vec<String> = query.sku.iter().cloned().map(normalize_sku).collect();
     let catalog = storefront.shop.catalog();
+    let locale = read_fallbacks(catalog, query.locale.as_ref(), &caller).await?;
     let (location, found) = tokio::join!(
         public_location(&storefront, query.location.as_deref()),
-        read(&storefront, &skus, query.market.as_deref(), query.details)
+        read(
+            &storefront,
+            &skus,
+            query.market.as_deref(),
+            locale.as_ref(),
+            query.details
+        )
     );
     let location = location?;
     let (priced, mut rows) = found.map_err(to_problem)?;
@@ -193,7 +213,15 @@ pub(crate) async fn get_availability(
             let shown = found.shown_to(audience);
             let (lowest_prior_price, partial_prior_price) =
                 prior_prices(&prior, &found.variant, market.as_deref());
+            let options = found
+                .variant
+                .fields
+                .options
+                .iter()
+                .map(|(name, value)| (name.as_str(), value));
             Offer {
+                locale: locale.as_ref().map(|locale| locale.tag().to_owned()),
+                labels: locale.as_ref().map(|locale| locale.labels_for(options)),
                 price: shown.variant.price(),
                 product: shown.product,
                 image: shown.image,
@@ -286,6 +314,7 @@ async fn read(
     storefront: &Storefront,
     skus: &[String],
     market: Option<&str>,
+    locale: Option<&Fallbacks>,
     details: bool,
 ) -> Result<(PricedVariants, Vec<StockRow>), CatalogError> {
     let catalog = storefront.shop.catalog();
@@ -299,10 +328,12 @@ async fn read(
     if let Backend::Postgres(postgres) = storefront.shop.host().store.backend() {
         let rows = flight::levels(&storable);
         return Ok(catalog
-            .priced_variants_with(postgres, &skus, market, details, rows)
+            .priced_variants_with(postgres, &skus, market, locale, details, rows)
             .await?);
     }
-    let priced = catalog.priced_variants(&skus, market, details).await?;
+    let priced = catalog
+        .priced_variants(&skus, market, locale, details)
+        .await?;
     Ok((priced, storefront.shop.stock().rows(storable).await?))
 }
 

@@ -4,20 +4,21 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::response::Response;
-use serde::Serialize;
-use stanchion_catalog::CategoryView;
+use serde::{Deserialize, Serialize};
+use stanchion_catalog::{Category, CategoryView, Fallbacks, LanguageTag};
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::extract::{CategoryKey, CategoryQuery};
 use stanchion_shop::problems::to_problem;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::Query;
+use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use super::cached_list::cached_list;
 use super::caching::{CacheHeaders, NO_STORE};
+use super::locale::read_fallbacks;
 use crate::problems::CategoryProblems;
-use crate::{ListKey, Storefront, json};
+use crate::{Freshness, ListKey, Storefront, json};
 
 /// List of categories.
 #[derive(Serialize, ToSchema)]
@@ -26,11 +27,52 @@ pub(crate) struct CategoryList {
     items: Vec<CategoryView>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ReadQuery {
+    /// Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write`
+    #[serde(default)]
+    details: bool,
+    /// A language tag such as `fr-CH`. Each text is then translated, and falls back to `fr` and then to the original
+    #[param(value_type = Option<String>)]
+    locale: Option<LanguageTag>,
+}
+
+impl QueryParameters for ReadQuery {
+    fn ignores(name: &str) -> bool {
+        name != "locale" && CategoryQuery::ignores(name)
+    }
+}
+
+impl ReadQuery {
+    /// Checks the parameters, and returns those that writes have too.
+    fn check(&self, caller: &Caller) -> Result<CategoryQuery, Problem> {
+        if self.details && self.locale.is_some() {
+            let detail = "`details` cannot be combined with `locale`: it returns the originals and all translations";
+            return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail));
+        }
+        let query = CategoryQuery {
+            details: self.details,
+        };
+        query.authorize(caller)?;
+        Ok(query)
+    }
+}
+
+fn view(category: Category, query: CategoryQuery, locale: Option<&Fallbacks>) -> CategoryView {
+    let Some(locale) = locale else {
+        return query.view(category);
+    };
+    let mut view = category.translated(locale).view();
+    view.locale = Some(locale.tag().to_owned());
+    view
+}
+
 /// List categories, sorted by key
 ///
 /// Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and only
 /// active products in `featured`.
-#[utoipa::path(get, path = "/v1/categories", tag = "catalog", params(CategoryQuery), responses(
+#[utoipa::path(get, path = "/v1/categories", tag = "catalog", params(ReadQuery), responses(
     (status = 200, description = "All categories", body = CategoryList, headers(
         ("ETag" = String, description = "Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed"),
         ("Cache-Control" = String, description = "Caching rules"),
@@ -41,17 +83,29 @@ pub(crate) async fn list_categories(
     State(storefront): State<Arc<Storefront>>,
     caller: Caller,
     request: CacheHeaders,
-    Query(query): Query<CategoryQuery>,
+    Query(query): Query<ReadQuery>,
 ) -> Result<Response, Problem> {
-    query.authorize(&caller)?;
+    let shown = query.check(&caller)?;
     let all = can_read_inactive(&caller);
+    let freshness = request.freshness.unwrap_or(Freshness::Known);
+    let locale = match &query.locale {
+        Some(tag) => Some(
+            storefront
+                .cache
+                .fallbacks(tag, freshness, &caller)
+                .await?
+                .value,
+        ),
+        None => None,
+    };
     let load = || {
+        let locale = locale.clone();
         let catalog = storefront.shop.catalog().clone();
         async move {
             let categories = catalog.list_categories(all).await?;
             let items = categories
                 .into_iter()
-                .map(|category| query.view(category))
+                .map(|category| view(category, shown, locale.as_ref()))
                 .collect();
             json(&CategoryList { items })
         }
@@ -59,6 +113,9 @@ pub(crate) async fn list_categories(
     let key = ListKey::Categories {
         all,
         details: query.details,
+        locales: locale
+            .as_ref()
+            .map(|locale| locale.tags().map(str::to_owned).collect()),
     };
     let mut response = cached_list(&storefront, &caller, &request, &key, load).await?;
     if query.details {
@@ -71,15 +128,15 @@ pub(crate) async fn list_categories(
 ///
 /// You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront should list the
 /// categories instead.
-#[utoipa::path(get, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey, CategoryQuery),
+#[utoipa::path(get, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey, ReadQuery),
     responses((status = 200, description = "The category", body = CategoryView), CategoryProblems))]
 pub(crate) async fn get_category(
     State(storefront): State<Arc<Storefront>>,
     CategoryKey(key): CategoryKey,
     caller: Caller,
-    Query(query): Query<CategoryQuery>,
+    Query(query): Query<ReadQuery>,
 ) -> Result<Json<CategoryView>, Problem> {
-    query.authorize(&caller)?;
+    let shown = query.check(&caller)?;
     let categories = storefront
         .shop
         .catalog()
@@ -91,5 +148,7 @@ pub(crate) async fn get_category(
         category.key == key || category.slug == key || category.old_slugs.contains(&key)
     });
     let category = matches.max_by_key(|category| category.key == key);
-    Ok(Json(query.view(category.ok_or(ProblemKind::NOT_FOUND)?)))
+    let category = category.ok_or(ProblemKind::NOT_FOUND)?;
+    let locale = read_fallbacks(storefront.shop.catalog(), query.locale.as_ref(), &caller).await?;
+    Ok(Json(view(category, shown, locale.as_ref())))
 }

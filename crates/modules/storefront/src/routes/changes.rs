@@ -240,6 +240,7 @@ async fn wait(
             let written = Written {
                 ids: products(&items),
                 has_market: items.iter().any(|item| matches!(item.topic, Topic::Market)),
+                has_locale: items.iter().any(|item| matches!(item.topic, Topic::Locale)),
                 ..Written::default()
             };
             storefront.cache.apply_write(written).await;

@@ -6,8 +6,8 @@ use stanchion_kernel::Uuid;
 
 use super::{lamp, patched, read, shirt};
 use crate::{
-    Audience, Image, ImageState, IndexedItem, ItemRecords, Market, MarketInputs, PriorPrices,
-    Product, ViewContext,
+    Audience, Image, ImageState, IndexedItem, ItemRecords, Market, PriorPrices, Product,
+    ViewContext, ViewInputs,
 };
 
 const PUBLIC: Audience<'_> = Audience::Public(ViewContext::new(None));
@@ -117,8 +117,8 @@ fn a_cached_view_gives_the_same_market_view_as_the_stored_product() {
     }
 
     let mut view = shirt.shown_to(PUBLIC).view();
-    let inputs = MarketInputs::new(&shirt, &PriorPrices::default());
-    inputs.apply(&market, &mut view.details, view.variants.iter_mut());
+    let inputs = ViewInputs::new(&shirt, &PriorPrices::default(), &[]);
+    inputs.apply_market(&market, &mut view.details, view.variants.iter_mut());
     view.variants.retain(|variant| variant.enabled);
     assert_eq!(image_numbers(&view.details.images), [1, 2]);
     let in_japan = Audience::Public(ViewContext::new(Some(&market)));

@@ -6,7 +6,7 @@ use axum::http::header::{CACHE_CONTROL, LOCATION};
 use axum::response::{IntoResponse as _, Response};
 use percent_encoding::{AsciiSet, utf8_percent_encode};
 use serde::Deserialize;
-use stanchion_catalog::Product;
+use stanchion_catalog::{LanguageTag, Product, ViewContext};
 use stanchion_guard::Class;
 use stanchion_kernel::Uuid;
 use stanchion_shop::ShopProblem;
@@ -37,6 +37,10 @@ pub(crate) struct PageQuery {
     details: bool,
     /// Key of a market. The page then has that market's prices and only the variants that are for sale there, without private fields
     market: Option<String>,
+    /// A language tag such as `fr-CH`. The page then has translated texts and `labels`, without private fields. Each text falls back to
+    /// `fr`, and then to the original
+    #[param(value_type = Option<String>)]
+    locale: Option<LanguageTag>,
 }
 
 impl QueryParameters for PageQuery {}
@@ -77,14 +81,19 @@ pub(crate) async fn get_product(
     request: CacheHeaders,
     Query(query): Query<PageQuery>,
 ) -> Result<Response, Problem> {
-    let found = match (&query.market, query.details) {
-        (None, false) => read(&storefront, &caller, &request, &product).await?,
-        (None, true) => Box::pin(read_details(&storefront, &caller, &product)).await?,
-        (Some(key), false) => read_in_market(&storefront, &caller, &request, &product, key).await?,
-        (Some(_), true) => {
-            let detail = "`details` cannot be combined with `market`: it returns the stored prices of all markets";
-            return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail));
-        }
+    let market = query.market.as_deref();
+    let locale = query.locale.as_ref();
+    let is_view = market.is_some() || locale.is_some();
+    if is_view && query.details {
+        let detail = "`details` cannot be combined with `market` or `locale`: it returns all stored prices and translations";
+        return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail));
+    }
+    let found = if is_view {
+        read_view(&storefront, &caller, &request, &product, market, locale).await?
+    } else if query.details {
+        Box::pin(read_details(&storefront, &caller, &product)).await?
+    } else {
+        read(&storefront, &caller, &request, &product).await?
     };
     let page = found
         .value
@@ -94,9 +103,10 @@ pub(crate) async fn get_product(
     if has_moved(&product, &page) && !matches!(found.source, Source::Stale(_)) {
         return Ok(redirect(&page.slug, &query));
     }
-    let tag = match query.market {
-        Some(_) => view_etag(&storefront.shop, page.revision, page.hash),
-        None => etag(&storefront.shop, page.revision, page.hash),
+    let tag = if is_view {
+        view_etag(&storefront.shop, page.revision, page.hash)
+    } else {
+        etag(&storefront.shop, page.revision, page.hash)
     };
     let is_large = CompressOnce::applies_to(&page.json);
     let tag = if is_large { tag.weak() } else { tag };
@@ -127,21 +137,39 @@ async fn read(
     Ok(found)
 }
 
-/// Reads the shopper's page in a market, also for an editor. A product of which nothing is for sale there has none.
-pub(super) async fn read_in_market(
+/// Reads the shopper's page in a market or a locale, also for an editor. A product of which nothing is for sale in the market has none.
+pub(super) async fn read_view(
     storefront: &Storefront,
     caller: &Caller,
     request: &CacheHeaders,
     product: &ProductRef,
-    key: &str,
+    market: Option<&str>,
+    locale: Option<&LanguageTag>,
 ) -> Result<Found, Problem> {
+    let cache = &storefront.cache;
     let freshness = request.freshness.unwrap_or(Freshness::Known);
-    let market = storefront.cache.market(key, freshness, caller).await?;
+    let market = match market {
+        Some(key) => Some(cache.market(key, freshness, caller).await?),
+        None => None,
+    };
+    let locale = match locale {
+        Some(tag) => Some(cache.fallbacks(tag, freshness, caller).await?),
+        None => None,
+    };
     let mut found = read_cached(storefront, caller, request, product).await?;
-    if let Some(page) = &found.value {
-        found.value = storefront.cache.in_market(page, &market.value)?;
+    let mut context = ViewContext::default();
+    if let Some(market) = &market {
+        context.market = Some(&*market.value);
+        found = with_lookup(market.source, found);
     }
-    Ok(with_lookup(market.source, found))
+    if let Some(locale) = &locale {
+        context.locale = Some(&locale.value);
+        found = with_lookup(locale.source, found);
+    }
+    if let Some(page) = &found.value {
+        found.value = cache.view(page, context)?;
+    }
+    Ok(found)
 }
 
 /// Reads the shopper's page from the cache, unless the caller may know a newer one.
@@ -249,7 +277,7 @@ async fn load_by_id(
     }
 }
 
-/// Adds the source of a slug's id or of a market to a page. The response is a hit only if both are, and stale if either is.
+/// Adds the source of a slug's id or of a market or a locale to a page. The response is a hit only if both are, and stale if either is.
 fn with_lookup(lookup: Source, page: Found) -> Found {
     let source = match (lookup, page.source) {
         (Source::Stale(first), Source::Stale(second)) => Source::Stale(first.max(second)),
@@ -300,13 +328,17 @@ fn has_moved(product: &ProductRef, page: &CachedProduct) -> bool {
 
 /// The URL is relative, so that it also works behind a proxy with a prefix. Browsers must not keep it, because a product can take the slug.
 fn redirect(slug: &str, query: &PageQuery) -> Response {
-    let query = match &query.market {
-        // The market exists, so its key needs no escaping.
-        Some(market) => &format!("?market={market}"),
-        None if query.details => "?details=true",
-        None => "",
-    };
-    let location = format!("{}{query}", utf8_percent_encode(slug, &AsciiSet::EMPTY));
+    // The market exists and the tag is valid, so neither needs escaping.
+    let parameters = [
+        query.market.as_ref().map(|key| format!("market={key}")),
+        query.locale.as_ref().map(|tag| format!("locale={tag}")),
+        query.details.then(|| "details=true".to_owned()),
+    ];
+    let mut location = utf8_percent_encode(slug, &AsciiSet::EMPTY).to_string();
+    for (at, parameter) in parameters.iter().flatten().enumerate() {
+        location.push(if at == 0 { '?' } else { '&' });
+        location.push_str(parameter);
+    }
     let headers = [(LOCATION, &*location), (CACHE_CONTROL, "private, no-cache")];
     (StatusCode::MOVED_PERMANENTLY, headers).into_response()
 }

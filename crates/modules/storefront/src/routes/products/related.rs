@@ -14,7 +14,7 @@ use stanchion_web::extract::{Parameters, number, once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
-use super::get::{load, read_in_market};
+use super::get::{load, read_view};
 use crate::problems::PageProblems;
 use crate::routes::caching::CacheHeaders;
 use crate::search::{Found, Latest, SearchItem};
@@ -59,12 +59,13 @@ pub(crate) async fn list_related_products(
     let freshness = request.freshness.unwrap_or(Freshness::Known);
     let found = match &market {
         Some(key) => {
-            Box::pin(read_in_market(
+            Box::pin(read_view(
                 &storefront,
                 &caller,
                 &request,
                 &product,
-                key,
+                Some(key),
+                None,
             ))
             .await?
         }
