@@ -1,6 +1,9 @@
 //! Texts in several languages.
 
+mod caching;
 mod editing;
+mod pages;
+mod privacy;
 mod random_edits;
 mod settings;
 mod translators;
