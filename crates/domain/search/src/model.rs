@@ -148,6 +148,9 @@ pub struct Query {
     /// [`Variant::price`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub market: Option<Market>,
+    /// Any text that names the language. It only changes the [fingerprint](Query::fingerprint), because each language has its own index.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub locale: Option<String>,
     /// Order of the hits.
     pub sort: Sort,
     /// The products that [`Sort::Featured`] puts first.

@@ -14,7 +14,7 @@ use crate::model::{Attribute, Product, Variant};
 use crate::terms::{Analyzer, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
-pub(crate) const FORMAT: u32 = 11;
+pub(crate) const FORMAT: u32 = 12;
 /// Largest size of the terms that the documents of one product repeat, in bytes. Without it, a few megabytes of attributes and 2,048
 /// variants would need gigabytes.
 const MAX_REPEATED_BYTES: usize = 128 << 20;
@@ -117,8 +117,8 @@ pub(crate) enum Tag {
     Code = b'c' as isize,
     /// The [`value_key`] of an attribute or a category.
     Value = b'v' as isize,
-    /// The [`CategoryPaths::stamp`] of a category.
-    CategoryPath = b'h' as isize,
+    /// The [`SharedTexts::stamp`] of a category or a value.
+    Stamp = b'h' as isize,
 }
 
 impl Tag {
@@ -165,26 +165,39 @@ pub(crate) fn id_text(id: Uuid) -> String {
     id.simple().to_string()
 }
 
-/// The words by which each category is found: the names of its ancestors and its own, such as `Men/Tops`.
+/// The texts that many products are found by, and that change without them.
 #[derive(Default)]
-pub(crate) struct CategoryPaths(pub(crate) BTreeMap<String, String>);
+pub(crate) struct SharedTexts {
+    /// The names of each category's ancestors and its own, such as `Men/Tops`, by its key.
+    pub(crate) category_paths: BTreeMap<String, String>,
+    /// The translations of values, by [`value_key`]; `None` in an index that never has any, which saves their stamps.
+    pub(crate) value_labels: Option<BTreeMap<String, String>>,
+}
 
-impl CategoryPaths {
-    /// A product can arrive before its new category, whose path is usually its key.
-    fn get<'a>(&'a self, key: &'a str) -> &'a str {
-        self.0.get(key).map_or(key, String::as_str)
+impl SharedTexts {
+    /// Finds the text for a [`value_key`].
+    fn get<'a>(&'a self, key: &'a str) -> Option<&'a str> {
+        match key.strip_prefix(':') {
+            Some(category) => Some(self.category_path(category)),
+            None => self.value_labels.as_ref()?.get(key).map(String::as_str),
+        }
     }
 
-    /// Returns a text that records which path a product was indexed with. The index itself thus knows what a rename has made outdated,
+    /// A product can arrive before its new category, whose path is usually its key.
+    fn category_path<'a>(&'a self, key: &'a str) -> &'a str {
+        self.category_paths.get(key).map_or(key, String::as_str)
+    }
+
+    /// Records which text a product was indexed with for a [`value_key`]. The index itself thus knows what a rename has made outdated,
     /// even after a restart.
     fn stamp(&self, key: &str) -> String {
-        format!("{:x} {key}", hash(self.get(key)))
+        format!("{key} {:x}", self.get(key).map_or(0, hash))
     }
 
     pub(crate) fn is_current(&self, stamp: &str) -> bool {
         stamp
-            .split_once(' ')
-            .is_some_and(|(_, key)| self.stamp(key) == stamp)
+            .rsplit_once(' ')
+            .is_some_and(|(key, _)| self.stamp(key) == stamp)
     }
 }
 
@@ -194,10 +207,10 @@ type Texts = Vec<(Field, String)>;
 /// Creates a document for each variant of a product.
 pub(crate) fn documents(
     analyzer: &Analyzer,
-    paths: &CategoryPaths,
+    shared: &SharedTexts,
     product: &Product,
 ) -> Vec<TantivyDocument> {
-    let mut common = product_texts(analyzer, paths, product);
+    let mut common = product_texts(analyzer, shared, product);
     let mut room = MAX_REPEATED_BYTES / product.variants.len().max(1);
     common.retain(|(_, text)| {
         let fits = text.len() <= room;
@@ -208,7 +221,10 @@ pub(crate) fn documents(
     });
     let document = |(position, variant): (usize, &Variant)| {
         let mut document = TantivyDocument::new();
-        for (field, text) in common.iter().chain(&variant_texts(analyzer, variant)) {
+        for (field, text) in common
+            .iter()
+            .chain(&variant_texts(analyzer, shared, variant))
+        {
             document.add_text(*field, text);
         }
         let is_first = position == 0;
@@ -233,7 +249,7 @@ pub(crate) fn documents(
 }
 
 /// Analyzes the fields that all variants have in common. The most important ones come first.
-fn product_texts(analyzer: &Analyzer, paths: &CategoryPaths, product: &Product) -> Texts {
+fn product_texts(analyzer: &Analyzer, shared: &SharedTexts, product: &Product) -> Texts {
     let fields = &*FIELDS;
     let has_image = product.has_image.to_string();
     let [name, head, weak] = analyzer.name_terms(&product.name);
@@ -251,12 +267,13 @@ fn product_texts(analyzer: &Analyzer, paths: &CategoryPaths, product: &Product) 
     for category in &product.categories {
         texts.push((fields.values, format!(":{category}")));
         texts.push((fields.tags, Tag::value("", category)));
-        texts.push((fields.tags, Tag::CategoryPath.text(&paths.stamp(category))));
+        let stamp = shared.stamp(&value_key("", category));
+        texts.push((fields.tags, Tag::Stamp.text(&stamp)));
     }
     for category in &product.categories {
-        add_trusted_label(&mut texts, analyzer, paths.get(category));
+        add_trusted_label(&mut texts, analyzer, shared.category_path(category));
     }
-    add_attributes(&mut texts, analyzer, &product.attributes);
+    add_attributes(&mut texts, analyzer, shared, &product.attributes);
     texts.push((
         fields.description,
         analyzer.body_terms(&product.description),
@@ -264,7 +281,7 @@ fn product_texts(analyzer: &Analyzer, paths: &CategoryPaths, product: &Product) 
     texts
 }
 
-fn variant_texts(analyzer: &Analyzer, variant: &Variant) -> Texts {
+fn variant_texts(analyzer: &Analyzer, shared: &SharedTexts, variant: &Variant) -> Texts {
     let fields = &*FIELDS;
     let mut texts = vec![
         (fields.tags, Tag::Sku.text(&variant.sku)),
@@ -282,14 +299,19 @@ fn variant_texts(analyzer: &Analyzer, variant: &Variant) -> Texts {
         texts.push((fields.tags, Tag::Code.text(&whole(code))));
         texts.push((fields.name, analyzer.code_terms(code)));
     }
-    add_attributes(&mut texts, analyzer, &variant.attributes);
+    add_attributes(&mut texts, analyzer, shared, &variant.attributes);
     for (market, own) in &variant.own_prices {
         texts.push((fields.own_prices, own.encode(market)));
     }
     texts
 }
 
-fn add_attributes(texts: &mut Texts, analyzer: &Analyzer, attributes: &[Attribute]) {
+fn add_attributes(
+    texts: &mut Texts,
+    analyzer: &Analyzer,
+    shared: &SharedTexts,
+    attributes: &[Attribute],
+) {
     for attribute in attributes {
         let Attribute { name, value, .. } = attribute;
         texts.push((FIELDS.values, format!("{name}:{value}")));
@@ -297,15 +319,26 @@ fn add_attributes(texts: &mut Texts, analyzer: &Analyzer, attributes: &[Attribut
         if !attribute.is_text {
             continue;
         }
-        if MARKETING_TAGS
-            .iter()
-            .any(|tags| tags.eq_ignore_ascii_case(name))
-        {
-            texts.push((FIELDS.labels, analyzer.tag_terms(value)));
-            texts.push((FIELDS.head, analyzer.label_head_terms(value).join(" ")));
-        } else {
-            add_trusted_label(texts, analyzer, value);
+        add_value_terms(texts, analyzer, name, value);
+        if let Some(labels) = &shared.value_labels {
+            let key = value_key(name, value);
+            texts.push((FIELDS.tags, Tag::Stamp.text(&shared.stamp(&key))));
+            if let Some(label) = labels.get(&key) {
+                add_value_terms(texts, analyzer, name, label);
+            }
         }
+    }
+}
+
+fn add_value_terms(texts: &mut Texts, analyzer: &Analyzer, name: &str, value: &str) {
+    if MARKETING_TAGS
+        .iter()
+        .any(|tags| tags.eq_ignore_ascii_case(name))
+    {
+        texts.push((FIELDS.labels, analyzer.tag_terms(value)));
+        texts.push((FIELDS.head, analyzer.label_head_terms(value).join(" ")));
+    } else {
+        add_trusted_label(texts, analyzer, value);
     }
 }
 

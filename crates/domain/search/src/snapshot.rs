@@ -18,7 +18,7 @@ use crate::model::{PriceRange, SearchError};
 use crate::postings::{BITS, Postings};
 use crate::rules::Rule;
 use crate::schema::{
-    CategoryPaths, FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, category_hash, value_key,
+    FIELDS, NAME_KEY, NUMBERS, SharedTexts, Tag, VALUES, category_hash, value_key,
 };
 use crate::terms::Analyzer;
 
@@ -302,15 +302,22 @@ impl Snapshot {
         self.with_any(FIELDS.tags, &names.collect::<Vec<_>>())
     }
 
-    /// Finds the documents that were indexed with another path for one of their categories.
-    pub(crate) fn with_outdated_paths(&self, paths: &CategoryPaths) -> Result<Docs, SearchError> {
+    /// Finds the documents that were indexed with another shared text, among the keys that start with `prefix`.
+    pub(crate) fn with_outdated_texts(
+        &self,
+        shared: &SharedTexts,
+        prefix: &str,
+    ) -> Result<Docs, SearchError> {
         let mut terms = BTreeSet::new();
         for segment in self.segments.iter() {
             let stamps = segment
                 .postings
-                .terms(FIELDS.tags, &Tag::CategoryPath.text(""))?;
-            let outdated = stamps.iter().filter(|stamp| !paths.is_current(stamp));
-            terms.extend(outdated.map(|stamp| Tag::CategoryPath.text(stamp)));
+                .terms(FIELDS.tags, &Tag::Stamp.text(prefix))?;
+            let outdated = stamps
+                .iter()
+                .map(|rest| format!("{prefix}{rest}"))
+                .filter(|stamp| !shared.is_current(stamp));
+            terms.extend(outdated.map(|stamp| Tag::Stamp.text(&stamp)));
         }
         let statuses: Vec<String> = self.statuses.keys().cloned().collect();
         Ok(&self.with_any(FIELDS.tags, &terms)? & &self.with_statuses(&statuses))

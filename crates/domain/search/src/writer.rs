@@ -15,7 +15,7 @@ use tantivy::{
 use crate::directory::Location;
 use crate::model::{Product, SearchError};
 use crate::rules::Rule;
-use crate::schema::{CategoryPaths, FIELDS, FORMAT, Tag, documents, hash, id_text};
+use crate::schema::{FIELDS, FORMAT, SharedTexts, Tag, documents, hash, id_text, value_key};
 use crate::snapshot::Snapshot;
 use crate::terms::{Analyzer, Synonyms};
 
@@ -36,7 +36,7 @@ pub struct Writer {
     writer: IndexWriter,
     reader: IndexReader,
     snapshot: Snapshot,
-    category_paths: CategoryPaths,
+    shared: SharedTexts,
     /// Size of the documents that were added since the queue was last known to be empty.
     queued_bytes: usize,
     /// Whether the index has no commit yet.
@@ -112,7 +112,7 @@ impl Writer {
             writer,
             reader: reader.doc_store_cache_num_blocks(0).try_into()?,
             snapshot: Snapshot::empty(analyzer),
-            category_paths: CategoryPaths::default(),
+            shared: SharedTexts::default(),
             queued_bytes: 0,
             is_new: false,
         })
@@ -123,7 +123,7 @@ impl Writer {
     /// # Errors
     /// If an earlier write has failed.
     pub fn add(&mut self, product: &Product) -> Result<(), SearchError> {
-        let documents = documents(&self.snapshot.analyzer, &self.category_paths, product);
+        let documents = documents(&self.snapshot.analyzer, &self.shared, product);
         self.queued_bytes += documents.iter().map(document_bytes).sum::<usize>();
         self.writer
             .run(documents.into_iter().map(UserOperation::Add))?;
@@ -187,8 +187,29 @@ impl Writer {
         &mut self,
         paths: BTreeMap<String, String>,
     ) -> Result<BTreeSet<Uuid>, SearchError> {
-        self.category_paths = CategoryPaths(paths);
-        let outdated = self.snapshot.with_outdated_paths(&self.category_paths)?;
+        self.shared.category_paths = paths;
+        self.outdated_products(&value_key("", ""))
+    }
+
+    /// Sets the translations by which values are found as well, as `("Color", "Red", "Rouge")`. Of two for one value, the last counts.
+    ///
+    /// Returns the products to replace, like [`Writer::set_category_paths`], which must be called first. It cannot know about those that
+    /// were added before its first call.
+    pub fn set_value_labels<'a>(
+        &mut self,
+        labels: impl IntoIterator<Item = (&'a str, &'a str, &'a str)>,
+    ) -> Result<BTreeSet<Uuid>, SearchError> {
+        let by_key = self.shared.value_labels.insert(BTreeMap::new());
+        for (name, value, label) in labels {
+            by_key.insert(value_key(name, value), label.to_owned());
+        }
+        self.outdated_products("")
+    }
+
+    fn outdated_products(&self, key_prefix: &str) -> Result<BTreeSet<Uuid>, SearchError> {
+        let outdated = self
+            .snapshot
+            .with_outdated_texts(&self.shared, key_prefix)?;
         let docs = self.snapshot.docs(&outdated);
         Ok(docs.map(|doc| Uuid::from_u128(doc.row.id)).collect())
     }

@@ -115,3 +115,26 @@ fn a_stored_index_knows_the_products_of_a_renamed_category() {
     assert!(rename(&mut writer, "Home/Lounge").is_empty());
     assert_eq!(found(&writer.snapshot(), "lounge"), ["B"]);
 }
+
+#[test]
+fn a_changed_label_outdates_only_the_products_with_its_value() {
+    let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
+    let red = ("color", "RED", "Rouge");
+    writer.set_value_labels([red]).unwrap();
+    let [red_id, blue_id] = [(1, "Red"), (2, "Dark Blue")].map(|(number, color)| {
+        let mut sofa = product(number, color, "Sofa", "");
+        sofa.attributes = vec![stanchion_search::Attribute {
+            name: "Color".to_owned(),
+            value: color.to_owned(),
+            is_text: true,
+        }];
+        writer.add(&sofa).unwrap();
+        sofa.id
+    });
+    writer.commit("").unwrap();
+    assert_eq!(found(&writer.snapshot(), "rouge"), ["Red"]);
+    assert!(writer.set_value_labels([red]).unwrap().is_empty());
+    let added = writer.set_value_labels([red, ("color", "dark blue", "Marine")]);
+    assert_eq!(added.unwrap(), [blue_id].into());
+    assert_eq!(writer.set_value_labels([]).unwrap(), [red_id].into());
+}
