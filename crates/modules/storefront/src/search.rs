@@ -1,9 +1,12 @@
-//! The search index of a server. A background task feeds it from the change feed, so that writes never wait for it.
+//! The search indexes of a server. Background tasks feed them from the change feed, so that writes never wait for them.
 
 mod bundles;
 mod categories;
+mod choice;
 mod documents;
 mod indexer;
+mod live;
+mod locales;
 mod markets;
 mod misses;
 mod peers;
@@ -15,19 +18,25 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use stanchion_catalog::{CatalogError, Market, Markets, ViewContext};
+use stanchion_catalog::{
+    CatalogError, Fallbacks, LanguageTag, Locales, Market, Markets, ViewContext,
+};
 use stanchion_guard::Class;
-use stanchion_search::{Analyzer, FilterValue, Hit, Query, Results, SearchError, Snapshot};
-use stanchion_shop::access::find_market;
+use stanchion_search::{FilterValue, Hit, Query, Results, SearchError, Snapshot, Sort};
+use stanchion_shop::access::{can_read_inactive, find_market};
 use stanchion_shop::{SearchSection, Shop, ShopError};
 use stanchion_store::Cursors;
-use stanchion_store::feed::Follower;
 use stanchion_web::auth::Caller;
-use stanchion_web::problem::Problem;
-use tokio::sync::watch;
+use stanchion_web::extract::{once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind};
 
 use self::categories::Categories;
+pub(crate) use self::categories::{category_name, category_translation};
+use self::choice::Choice;
+pub(crate) use self::choice::Latest;
 pub(crate) use self::documents::{DISABLED, SearchItem};
+use self::live::LiveIndex;
+use self::locales::LocaleIndexes;
 use self::misses::Misses;
 pub(crate) use self::rules::parse_rule;
 
@@ -35,23 +44,28 @@ pub(crate) use self::rules::parse_rule;
 const CURSOR_CONTEXT: &str = "stanchion 2026-12 search cursor check";
 /// Time for which a starting server, and then each search, waits for the first index. A small catalog needs less.
 const FIRST_INDEX: Duration = Duration::from_secs(3);
-/// Age from which the index counts as stale.
-const MAX_AGE: Duration = Duration::from_secs(1);
-/// Pause between two reads of the feed, unless a caller waits. The changes of this time share a commit.
-const FEED_INTERVAL: Duration = Duration::from_millis(250);
-/// Longest wait for the index of a caller who requires the latest changes, and of one who only prefers them.
-const REQUIRED_WAIT: Duration = Duration::from_secs(10);
-const PREFERRED_WAIT: Duration = Duration::from_secs(1);
 
-/// How much a caller needs the latest changes in the results.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Latest {
-    /// The caller takes the index as it is.
-    Optional,
-    /// The caller waits for a second, unless the index is already known to lag.
-    Preferred,
-    /// The caller gets an error instead of results that may lack a committed change.
-    Required,
+/// The market and the locale that a caller has asked for.
+#[derive(Debug, Default)]
+pub(crate) struct RequestedView {
+    pub(crate) market: Option<String>,
+    pub(crate) locale: Option<LanguageTag>,
+}
+
+impl RequestedView {
+    /// Reads the parameter `market` or `locale`, and rejects any other.
+    pub(crate) fn set(&mut self, name: &str, value: String) -> Result<(), Problem> {
+        match name {
+            "market" => once(&mut self.market, name, value),
+            "locale" => {
+                let tag = LanguageTag::try_from(value).map_err(|error| {
+                    Problem::new(ProblemKind::BAD_REQUEST).detail(format!("`locale` {error}"))
+                })?;
+                once(&mut self.locale, name, tag)
+            }
+            _ => Err(unknown(name)),
+        }
+    }
 }
 
 /// A page of results.
@@ -60,6 +74,10 @@ pub(crate) struct Found {
     pub(crate) index: Arc<Index>,
     /// The requested market in that state.
     market: Option<Arc<Market>>,
+    /// The locales from which the caller gets texts, if it has asked for one.
+    pub(crate) fallbacks: Option<Fallbacks>,
+    /// Whether another language's index has answered, because the locale's own is not built yet.
+    pub(crate) is_substitute: bool,
     pub(crate) results: Results,
     pub(crate) next_cursor: Option<String>,
     /// Age of the index, if it is stale.
@@ -74,36 +92,30 @@ pub struct Search(Arc<Inner>);
 struct Inner {
     shop: Shop,
     settings: SearchSection,
-    analyzer: Analyzer,
     /// Hash of everything besides the products that the stored items depend on.
     format: String,
     cursors: Cursors,
-    state: watch::Sender<State>,
-    follower: Follower,
-    misses: Misses,
-}
-
-#[derive(Debug, Default)]
-struct State {
-    index: Option<Arc<Index>>,
-    /// Number of products in the index that is being built.
-    built: usize,
-    /// Monotonic time up to which the index contains all changes.
-    read_at: Duration,
+    /// The index of the original texts.
+    original: LiveIndex,
+    locales: LocaleIndexes,
     /// Whether this server has found that no other one has an index.
-    is_alone: bool,
+    is_alone: AtomicBool,
+    misses: Misses,
 }
 
 /// A state of the index.
 #[derive(Debug)]
 pub(crate) struct Index {
     snapshot: Snapshot,
+    /// `None` for the original texts.
+    pub(crate) locale: Option<LanguageTag>,
     /// Whether a search has failed. All states of one index share it.
     is_damaged: Arc<AtomicBool>,
     pub(crate) categories: Arc<Categories>,
     /// The shop's currency, so that a search needs no database. It is empty until the shop has one, and with it a product.
     currency: String,
     markets: Markets,
+    locales: Locales,
 }
 
 impl Found {
@@ -118,7 +130,7 @@ impl Found {
     /// Builds the item of each hit. A damaged one fails them all, because a page without it would contradict its total.
     pub(crate) fn items<'a>(&'a self, hits: &'a [Hit]) -> Result<Vec<SearchItem<'a>>, ShopError> {
         let index = &self.index;
-        let context = ViewContext::new(self.market.as_deref());
+        let context = ViewContext::new(self.market.as_deref()).with_locale(self.fallbacks.as_ref());
         let mut items = Vec::with_capacity(hits.len());
         for hit in hits {
             let item = SearchItem::new(hit, &index.currency, context).map_err(|error| {
@@ -131,20 +143,23 @@ impl Found {
 }
 
 impl Index {
+    /// Names the language in which a cursor is valid. Another index matches and sorts words differently, so it would skip or repeat
+    /// products if it continued such a search. Other cursors outlast a substitute.
+    fn cursor_locale(&self, requested: &LanguageTag, query: &Query) -> String {
+        let uses_words =
+            !query.text.is_empty() || matches!(query.sort, Sort::Name | Sort::NameDescending);
+        match &self.locale {
+            Some(own) if uses_words => format!("{requested} {own}"),
+            _ => requested.to_string(),
+        }
+    }
+
     /// Asks the indexer for a new index, and returns the error for the caller.
     fn report_damage(&self, error: &str) -> ShopError {
         if !self.is_damaged.swap(true, Ordering::Relaxed) {
             tracing::warn!(error, "a search index query failed");
         }
         ShopError::SearchUnavailable("the search index is damaged and will be rebuilt".to_owned())
-    }
-}
-
-impl Inner {
-    /// Returns the time since the last complete read of the feed.
-    fn age(&self) -> Duration {
-        let now = self.shop.host().clock.monotonic();
-        now.saturating_sub(self.state.borrow().read_at)
     }
 }
 
@@ -160,17 +175,14 @@ impl Search {
         Ok(Self(Arc::new(Inner {
             shop: shop.clone(),
             settings: settings.search.clone(),
-            analyzer: Analyzer::new(settings.catalog.language),
             format: format!(
                 "{:x}",
                 stanchion_web::conditional::body_hash(format.as_bytes())
             ),
             cursors: Cursors::new(store.instance().derive_key(CURSOR_CONTEXT)),
-            state: watch::Sender::new(State {
-                read_at: store.clock().monotonic(),
-                ..State::default()
-            }),
-            follower: Follower::with_interval(FEED_INTERVAL),
+            original: LiveIndex::new(None, settings.catalog.language, &shop.host().clock),
+            locales: LocaleIndexes::new(),
+            is_alone: AtomicBool::new(false),
             misses: Misses::default(),
         })))
     }
@@ -181,33 +193,19 @@ impl Search {
         // Stored texts must also expire after the search was disabled.
         background.run("search-misses", Arc::clone(&self.0), misses::save);
         if self.0.settings.enabled {
-            background.run("search-index", Arc::clone(&self.0), indexer::run);
+            background.run("search-index", Arc::clone(&self.0), |search| async move {
+                indexer::run(&search, &search.original).await;
+            });
             background.run("search-lag", Arc::clone(&self.0), indexer::measure_lag);
             background.run("search-peers", Arc::clone(&self.0), peers::watch);
-            let _readiness_reports_the_rest = self.index().await;
+            let _readiness_reports_the_rest = self.0.original.wait_for_index(FIRST_INDEX).await;
         }
     }
 
     /// Returns why the server should get no traffic yet: it is building its first index, and another server has one.
     pub fn readiness_blocker(&self) -> Option<String> {
-        self.progress().filter(|_| !self.0.state.borrow().is_alone)
-    }
-
-    /// Returns the progress of the first index, while the server waits for it.
-    fn progress(&self) -> Option<String> {
-        let state = self.0.state.borrow();
-        let is_missing = self.0.settings.enabled && state.index.is_none();
-        is_missing.then(|| {
-            format!(
-                "the search index is being built and has {} products so far",
-                state.built
-            )
-        })
-    }
-
-    /// Returns the age of the index if it is more than a second: during an outage of the database, a large import or a new build.
-    fn lag(&self) -> Option<Duration> {
-        Some(self.0.age()).filter(|age| *age > MAX_AGE)
+        let is_missing = self.0.settings.enabled && !self.0.original.has_index();
+        (is_missing && !self.0.is_alone.load(Ordering::Relaxed)).then(|| self.0.original.progress())
     }
 
     /// Searches for a caller, as fresh as the caller needs it, and within the concurrency limit of searches.
@@ -217,19 +215,21 @@ impl Search {
         caller: &Caller,
         latest: Latest,
         mut query: Query,
-        market: Option<&str>,
+        view: &RequestedView,
         cursor: Option<&str>,
     ) -> Result<Found, Problem> {
-        match latest {
-            Latest::Required => self.wait_for_feed(REQUIRED_WAIT).await?,
-            Latest::Preferred if self.lag().is_none() => {
-                let _the_response_shows_a_lag = self.wait_for_feed(PREFERRED_WAIT).await;
-            }
-            Latest::Preferred | Latest::Optional => {}
-        }
-        // A search must not hold a slot while it waits for the first index.
-        let index = self.index().await?;
-        let market = market
+        let locale = view.locale.as_ref();
+        // A search must not hold a slot while it waits for an index.
+        let Choice {
+            index,
+            is_substitute,
+            lag,
+        } = self.choose(locale, latest).await?;
+        let fallbacks = locale.map(|tag| index.locales.fallbacks(tag, can_read_inactive(caller)));
+        query.locale = locale.map(|tag| index.cursor_locale(tag, &query));
+        let market = view
+            .market
+            .as_deref()
             .map(|key| find_market(&index.markets, key, caller))
             .transpose()?;
         query.market = market
@@ -241,38 +241,12 @@ impl Search {
         Ok(Found {
             index,
             market,
+            fallbacks,
+            is_substitute,
             results,
             next_cursor,
-            lag: self.lag(),
+            lag,
         })
-    }
-
-    /// Waits until the index contains all changes that are committed now.
-    async fn wait_for_feed(&self, timeout: Duration) -> Result<(), ShopError> {
-        self.index().await?;
-        let caught_up = self.0.follower.catch_up(timeout).await;
-        caught_up.map_err(|error| ShopError::SearchUnavailable(format!("the search index {error}")))
-    }
-
-    /// Returns the present index.
-    async fn index(&self) -> Result<Arc<Index>, ShopError> {
-        if !self.0.settings.enabled {
-            return Err(ShopError::SearchDisabled);
-        }
-        let mut state = self.0.state.subscribe();
-        let index = async {
-            state
-                .wait_for(|state| state.index.is_some())
-                .await
-                .ok()?
-                .index
-                .clone()
-        };
-        let index = tokio::time::timeout(FIRST_INDEX, index)
-            .await
-            .ok()
-            .flatten();
-        index.ok_or_else(|| ShopError::SearchUnavailable(self.progress().unwrap_or_default()))
     }
 
     /// Searches on a blocking thread, after the position in `cursor`. Also returns the cursor of the next page. `permit` is kept until the

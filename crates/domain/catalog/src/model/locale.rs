@@ -117,6 +117,11 @@ impl Fallbacks {
         best
     }
 
+    /// Whether an option or an attribute has a label for its name or for any value.
+    pub(crate) fn has_labels_for(&self, name: &str) -> bool {
+        self.0.iter().any(|locale| locale.labels.contains(name))
+    }
+
     /// Finds the best translation of an option's or an attribute's name.
     pub fn name_label(&self, name: &str) -> Option<&str> {
         self.0

@@ -9,6 +9,7 @@
 //! If you change a record, raise `FORMAT` in the search crate, so that existing indexes are rebuilt.
 
 mod assortment;
+mod translated;
 
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
@@ -22,11 +23,12 @@ use self::assortment::Assortment;
 use super::shown::Offer;
 use super::{Audience, ProductSummary, VariantView, ViewContext};
 use crate::{
-    Image, MarketEntries, MarketEntry, Money, Price, PriceRange, PriceTimeline, PriorPrices,
-    Product, Sale,
+    Image, LabelMap, MarketEntries, MarketEntry, Money, Price, PriceRange, PriceTimeline,
+    PriorPrices, Product, Sale, Translations,
 };
 
-/// The encoded records of a product. They have no private fields, but do have the prices of private markets.
+/// The encoded records of a product. They have no private fields, but do have the prices of private markets and the names
+/// in draft locales.
 #[derive(Debug)]
 pub struct ItemRecords {
     /// The product's own record.
@@ -60,6 +62,7 @@ impl ItemRecords {
                 summary,
                 shown.item_variants().len(),
                 assortment.as_deref(),
+                &product.fields.translations,
             )?,
             variants: variants.collect::<Result<_, _>>()?,
         })
@@ -83,6 +86,9 @@ struct ProductRecord<'a> {
     /// An [`Assortment`].
     #[serde(skip_serializing)]
     assortment: Option<&'a RawValue>,
+    /// The translated names, each with the tag of its locale.
+    #[serde(skip_serializing)]
+    names: Vec<(Text<'a>, &'a RawValue)>,
 }
 
 impl ProductRecord<'_> {
@@ -90,6 +96,7 @@ impl ProductRecord<'_> {
         summary: ProductSummary,
         variant_count: usize,
         assortment: Option<&RawValue>,
+        translations: &Translations,
     ) -> serde_json::Result<String> {
         // Every field is named, so that the compiler asks for a new one.
         let ProductSummary {
@@ -112,6 +119,10 @@ impl ProductRecord<'_> {
             .iter()
             .map(|option| (&option.name, &option.values))
             .collect();
+        let names: Vec<_> = translations
+            .iter()
+            .filter_map(|(tag, translation)| Some((tag, translation.texts.name.as_ref()?)))
+            .collect();
         serde_json::to_string(&(
             id,
             slug,
@@ -125,6 +136,7 @@ impl ProductRecord<'_> {
             updated_at,
             variant_count,
             assortment,
+            names,
         ))
     }
 }
@@ -137,7 +149,7 @@ struct OptionRecord<'a> {
 }
 
 /// A string that is copied only if it contains an escape. Within a `Vec`, serde would always copy a bare `Cow`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
 
 #[derive(Deserialize)]
@@ -312,6 +324,10 @@ pub struct IndexedItem<'a> {
     product: ProductRecord<'a>,
     #[serde(skip_serializing_if = "Option::is_none")]
     market: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    locale: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    labels: Option<LabelMap>,
     images: Cow<'a, RawValue>,
     variant: IndexedVariant<'a>,
     price_range: PriceRange,
@@ -324,6 +340,8 @@ struct IndexedVariant<'a> {
     product_id: &'a RawValue,
     #[serde(skip_serializing_if = "Option::is_none")]
     market: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    locale: Option<&'a str>,
     sku: &'a RawValue,
     options: &'a RawValue,
     position: i64,
@@ -382,13 +400,22 @@ impl<'a> IndexedItem<'a> {
             images = assortment.pick_images(variant.image_ids, for_sale)?;
             product.variant_count = for_sale.len();
         }
+        let mut labels = None;
+        if let Some(fallbacks) = context.locale {
+            product.name = product.translated_name(fallbacks);
+            labels = Some(product.labels(&variant, fallbacks)?);
+        }
+        let locale = context.locale_tag();
         Ok(Self {
             market,
+            locale,
+            labels,
             images: images.map_or(Cow::Borrowed(variant.images), Cow::Owned),
             variant: IndexedVariant {
                 id: variant.id,
                 product_id: product.id,
                 market,
+                locale,
                 sku: variant.sku,
                 options: variant.options,
                 position: variant.position,

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
-use stanchion_catalog::{Category, CategoryLink, PriceRange, Status};
+use stanchion_catalog::{Category, CategoryLink, PriceRange, Status, TextField, label_key};
 use stanchion_search::FilterValue;
 use stanchion_shop::UnmatchedFilter;
 use stanchion_shop::access::can_read_inactive;
@@ -23,7 +23,7 @@ use self::parameters::{SearchParameters, SortName};
 use self::unmatched::SentFilters;
 use super::caching::{CacheHeaders, with_status};
 use crate::problems::SearchProblems;
-use crate::search::{Found, Latest, SearchItem};
+use crate::search::{Found, Latest, SearchItem, category_name, category_translation};
 use crate::{Freshness, Source, Storefront, json};
 
 /// A page of a search.
@@ -76,6 +76,10 @@ struct SearchedCategory<'a> {
 struct Facet<'a> {
     /// Name of the attribute or option, or `category`.
     name: &'a str,
+    /// Translation of the name, if the requested `locale` has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    label: Option<&'a str>,
     /// The 100 most common values and the selected ones. Sizes and numbers are in their natural order, and other values by count.
     values: Vec<FacetValue<'a>>,
     /// Whether there are more than 100 values.
@@ -95,6 +99,10 @@ struct Facet<'a> {
 struct FacetValue<'a> {
     /// Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`, it is the most common one.
     value: &'a str,
+    /// Translation of the value or of a category's name, if the requested `locale` has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    label: Option<&'a str>,
     /// Name of a category, whose key is `value`.
     #[serde(skip_serializing_if = "Option::is_none")]
     name: Option<&'a str>,
@@ -152,8 +160,8 @@ struct Correction<'a> {
             `featured` with one `category`, otherwise `newest`. `featured` needs exactly one `category`"),
         ("limit" = Option<u32>, Query, description = "Maximum number of items; default 24", minimum = 1, maximum = 200),
         ("offset" = Option<u32>, Query, description = "Number of items to skip, for page numbers", maximum = 1000),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same text, filters, order and \
-            market"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same text, filters, order, \
+            market and locale"),
         ("on_sale" = Option<bool>, Query, description = "With `true`, only variants whose sale is in effect. \
             With `false`, only those at their regular price"),
         ("attribute_min" = Option<Vec<String>>, Query, description = "Inclusive lower bounds of attributes or options, each as \
@@ -163,12 +171,15 @@ struct Correction<'a> {
             Requires `catalog:write`"),
         ("market" = Option<String>, Query, description = "Key of a market. Only what is for sale there is found, and all prices are \
             in its currency, including `price_min` and `price_max`"),
+        ("locale" = Option<String>, Query, description = "A language tag such as `fr-CH`. The search then uses that language's words \
+            and order of names, and translates the results. Filters keep their original values"),
     ),
     responses(
         (status = 200, description = "Page of results", body = SearchPage<'static>, headers(
             ("ETag" = String, description = "Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed"),
             ("Cache-Control" = String, description = "Caching rules"),
-            ("Cache-Status" = String, description = "Present if the index is more than a second old (RFC 9211)"),
+            ("Cache-Status" = String, description = "Present if the index is more than a second old, or the locale's is not \
+                built yet (RFC 9211)"),
         )),
         SearchProblems,
     ))]
@@ -182,7 +193,7 @@ pub(crate) async fn search_products(
     parameters.check_switches(&storefront)?;
     let SearchParameters {
         query,
-        market,
+        view,
         cursor,
         filters,
     } = parameters;
@@ -191,9 +202,11 @@ pub(crate) async fn search_products(
     let categories = query.categories.clone();
     let is_first_page = cursor.is_none() && query.offset == 0;
     let shoppers_text = (is_first_page && !can_read_inactive(&caller)).then(|| query.text.clone());
-    let found = search.search(&caller, latest, query, market.as_deref(), cursor.as_deref());
+    let found = search.search(&caller, latest, query, &view, cursor.as_deref());
     let found = found.await?;
-    if let Some(text) = shoppers_text {
+    if let Some(text) = shoppers_text
+        && !found.is_substitute
+    {
         search.count_miss(&text, &found.results);
     }
     let page = page(&found, &categories, &filters)?;
@@ -219,9 +232,10 @@ fn page<'a>(
     filters: &SentFilters,
 ) -> Result<SearchPage<'a>, Problem> {
     let Found { index, results, .. } = found;
+    let fallbacks = found.fallbacks.as_ref();
     let link = |category: &Category| CategoryLink {
         key: category.key.clone(),
-        name: category.name.clone(),
+        name: category_name(category, fallbacks).to_owned(),
         slug: category.slug.clone(),
     };
     // A category without active products must look like one that does not exist, unless a rule makes it public.
@@ -237,36 +251,16 @@ fn page<'a>(
         .map(|(category, _)| {
             let mut ancestors: Vec<_> = index.categories.ancestors(category).map(link).collect();
             ancestors.reverse();
+            let translation = |field| category_translation(category, field, fallbacks);
             SearchedCategory {
                 link: link(category),
-                description: &category.description,
-                seo_title: category.seo_title.as_deref(),
-                seo_description: category.seo_description.as_deref(),
+                description: translation(TextField::Description).unwrap_or(&category.description),
+                seo_title: translation(TextField::SeoTitle).or(category.seo_title.as_deref()),
+                seo_description: translation(TextField::SeoDescription)
+                    .or(category.seo_description.as_deref()),
                 ancestors,
             }
         });
-    let facets = results.facets.iter().map(|facet| {
-        let values = facet.values.iter().map(|value| {
-            let category = (facet.name == "category")
-                .then(|| index.categories.get(&value.value))
-                .flatten();
-            FacetValue {
-                value: &value.value,
-                name: category.map(|category| category.name.as_str()),
-                slug: category.map(|category| category.slug.as_str()),
-                in_menu: category.map(|category| category.in_menu),
-                selected: value.is_selected,
-                count: value.count,
-            }
-        });
-        Facet {
-            name: &facet.name,
-            values: values.collect(),
-            truncated: facet.is_truncated,
-            min: facet.range.map(|range| range.min),
-            max: facet.range.map(|range| range.max),
-        }
-    });
     let corrected = results.corrected.iter();
     Ok(SearchPage {
         items: found.items(&results.hits)?,
@@ -274,7 +268,11 @@ fn page<'a>(
         similar: found.items(&results.similar)?,
         category,
         unmatched_filters: filters.unmatched(&results.unmatched),
-        facets: facets.collect(),
+        facets: results
+            .facets
+            .iter()
+            .map(|counted| facet(found, counted))
+            .collect(),
         price_range: results
             .prices
             .map(|range| PriceRange::new(range.min, range.max, found.currency())),
@@ -283,5 +281,53 @@ fn page<'a>(
             .collect(),
         dropped_words: &results.dropped,
         next_cursor: found.next_cursor.clone(),
+    })
+}
+
+fn facet<'a>(found: &'a Found, facet: &'a stanchion_search::Facet) -> Facet<'a> {
+    let mut label = None;
+    let mut values = Vec::with_capacity(facet.values.len());
+    for value in &facet.values {
+        let category = (facet.name == "category")
+            .then(|| found.index.categories.get(&value.value))
+            .flatten();
+        // A facet repeats any name and value that the caller sends, but the labels of unreleased goods are private.
+        let fallbacks = found
+            .fallbacks
+            .as_ref()
+            .filter(|_| value.count > 0 || !is_unmatched(found, &facet.name, &value.value));
+        label = label.or_else(|| fallbacks?.name_label(&facet.name));
+        values.push(FacetValue {
+            value: &value.value,
+            label: match category {
+                Some(category) => category_translation(category, TextField::Name, fallbacks),
+                None => {
+                    fallbacks.and_then(|fallbacks| fallbacks.value_label(&facet.name, &value.value))
+                }
+            },
+            name: category.map(|category| category_name(category, fallbacks)),
+            slug: category.map(|category| category.slug.as_str()),
+            in_menu: category.map(|category| category.in_menu),
+            selected: value.is_selected,
+            count: value.count,
+        });
+    }
+    Facet {
+        name: &facet.name,
+        label,
+        values,
+        truncated: facet.is_truncated,
+        min: facet.range.map(|range| range.min),
+        max: facet.range.map(|range| range.max),
+    }
+}
+
+/// Whether no visible product has a value that the request filters by.
+fn is_unmatched(found: &Found, name: &str, value: &str) -> bool {
+    found.results.unmatched.iter().any(|filter| match filter {
+        FilterValue::Attribute(sent_name, sent_value) => {
+            sent_value == value && label_key(sent_name) == label_key(name)
+        }
+        _ => false,
     })
 }

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use stanchion_catalog::{Catalog, CatalogError, Category, MAX_CATEGORY_DEPTH};
+use stanchion_catalog::{
+    Catalog, CatalogError, Category, Fallbacks, MAX_CATEGORY_DEPTH, TextField,
+};
 use stanchion_search::{Featured, Rule};
 
 use super::parse_rule;
@@ -14,6 +16,23 @@ pub(crate) struct Categories {
     keys: HashMap<String, String>,
     /// Keys of the categories with a rule, and of their ancestors.
     always_public: HashSet<String>,
+}
+
+/// Finds the best translation of a category's text.
+pub(crate) fn category_translation<'a>(
+    category: &'a Category,
+    field: TextField,
+    fallbacks: Option<&Fallbacks>,
+) -> Option<&'a str> {
+    fallbacks?
+        .locales()
+        .iter()
+        .filter_map(|locale| category.translations.get(locale.tag.as_str()))
+        .find_map(|translation| translation.texts.get(field))
+}
+
+pub(crate) fn category_name<'a>(category: &'a Category, fallbacks: Option<&Fallbacks>) -> &'a str {
+    category_translation(category, TextField::Name, fallbacks).unwrap_or(&category.name)
 }
 
 impl Categories {
@@ -102,13 +121,13 @@ impl Categories {
     }
 
     /// Returns the names from the top level down to each category, such as `Men/Tops`, by its key.
-    pub(super) fn paths(&self) -> BTreeMap<String, String> {
+    pub(super) fn paths(&self, fallbacks: Option<&Fallbacks>) -> BTreeMap<String, String> {
         let mut paths = BTreeMap::new();
         for (key, (category, _)) in &self.by_key {
-            let mut names = vec![category.name.as_str()];
+            let mut names = vec![category_name(category, fallbacks)];
             names.extend(
                 self.ancestors(category)
-                    .map(|ancestor| ancestor.name.as_str()),
+                    .map(|ancestor| category_name(ancestor, fallbacks)),
             );
             names.reverse();
             paths.insert(key.clone(), names.join("/"));

@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use serde::Serialize;
 use stanchion_catalog::{
-    Attributes, Audience, IndexedItem, ItemRecords, PriorPrices, Product, ProductItem, Scalar,
-    Status, Variant, ViewContext, sort_key,
+    Attributes, Audience, Fallbacks, IndexedItem, ItemRecords, PriorPrices, Product, ProductItem,
+    Scalar, Status, Variant, ViewContext, sort_key,
 };
 use stanchion_search::{Attribute, Hit, SearchError, Writer};
 use stanchion_shop::Availability;
@@ -47,20 +47,25 @@ impl<'a> SearchItem<'a> {
     }
 }
 
-/// Adds products with all their variants.
+/// Adds products with all their variants, translated if the index belongs to a locale.
 pub(super) fn add(
     writer: &mut Writer,
     products: &[Product],
     prior: &PriorPrices,
+    fallbacks: Option<&Fallbacks>,
 ) -> Result<(), SearchError> {
     for product in products {
         let records = ItemRecords::new(product, prior).map_err(std::io::Error::from)?;
-        writer.add(&to_indexed(product, records))?;
+        writer.add(&to_indexed(product, records, fallbacks))?;
     }
     Ok(())
 }
 
-fn to_indexed(product: &Product, records: ItemRecords) -> stanchion_search::Product {
+fn to_indexed(
+    product: &Product,
+    records: ItemRecords,
+    fallbacks: Option<&Fallbacks>,
+) -> stanchion_search::Product {
     let fields = &product.fields;
     let images = product
         .shown_to(Audience::Public(ViewContext::default()))
@@ -83,12 +88,18 @@ fn to_indexed(product: &Product, records: ItemRecords) -> stanchion_search::Prod
         .map(|(variant, record)| {
             to_indexed_variant(variant, fields.status, has_image(variant), record)
         });
+    let texts = fallbacks
+        .map(|fallbacks| fallbacks.texts(|tag| Some(&fields.translations.get(tag)?.texts)))
+        .unwrap_or_default();
+    let name = texts.name.unwrap_or_else(|| fields.name.clone());
     stanchion_search::Product {
         id: product.id,
         slug: fields.slug.clone(),
-        name: fields.name.clone(),
-        name_key: sort_key(&fields.name),
-        description: fields.description.clone(),
+        name_key: sort_key(&name),
+        name,
+        description: texts
+            .description
+            .unwrap_or_else(|| fields.description.clone()),
         categories: fields.categories.clone(),
         attributes: values(&fields.attributes).collect(),
         has_image: !images.is_empty(),

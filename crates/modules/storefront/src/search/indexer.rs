@@ -9,22 +9,26 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use metrics::{counter, gauge};
-use stanchion_catalog::{CATEGORY_TOPIC, MARKET_TOPIC, Markets, Product, SYNONYMS_TOPIC, TOPIC};
+use stanchion_catalog::{
+    CATEGORY_TOPIC, Fallbacks, LOCALE_TOPIC, Locales, MARKET_TOPIC, Markets, Product,
+    SYNONYMS_TOPIC, TOPIC,
+};
 use stanchion_kernel::Uuid;
 use stanchion_search::{Location, SearchError, Writer};
 use stanchion_shop::ShopError;
 use stanchion_stock::Level;
 use stanchion_store::StoreError;
 use stanchion_store::feed::{ClientPosition, Consumer, Page};
+use tokio::sync::SemaphorePermit;
 use tokio::time::sleep;
 
 use super::bundles::Bundles;
 use super::documents::{self, LEVELS};
-use super::{Categories, Index, Inner, synonyms};
+use super::{Categories, Index, Inner, LiveIndex, locales, synonyms};
 use crate::catalog_cache::{ALL, PURGE};
 
 /// Pause before a failed build is repeated.
-const RETRY: Duration = Duration::from_secs(1);
+pub(super) const RETRY: Duration = Duration::from_secs(1);
 /// Interval at which the position is saved although no product has changed, so that it is still in the feed at the next start.
 const SAVE_INTERVAL: Duration = Duration::from_mins(1);
 /// Shortest time between two builds because of failed searches, so that one harmful query cannot keep a CPU busy.
@@ -48,6 +52,8 @@ enum Failure {
     Index(String),
     /// The index must be built for this reason.
     Outdated(&'static str),
+    /// The index must no longer be used, because its locale or one of its fallbacks has another status.
+    Retired,
 }
 
 impl fmt::Display for Failure {
@@ -56,6 +62,7 @@ impl fmt::Display for Failure {
             Self::Database(error) => error.fmt(f),
             Self::Index(error) => f.write_str(error),
             Self::Outdated(reason) => f.write_str(reason),
+            Self::Retired => f.write_str("the public locales have changed"),
         }
     }
 }
@@ -66,13 +73,14 @@ impl<E: Into<ShopError>> From<E> for Failure {
     }
 }
 
-pub(super) async fn run(search: Arc<Inner>) {
-    let directory = &search.settings.directory;
+/// Maintains an index until it is [retired](Failure::Retired), which the original's never is.
+pub(super) async fn run(search: &Arc<Inner>, live: &LiveIndex) {
+    let directory = &live.directory(&search.settings.directory);
     let mut location = Arc::new(Location::directory(directory).unwrap_or_else(|error| {
         tracing::warn!(directory = %directory.display(), %error, "cannot lock the search directory; the index is kept in memory");
         Location::memory()
     }));
-    let mut opened = Indexer::open(&search, &location).await;
+    let mut opened = Indexer::open(search, live, &location).await;
     loop {
         let failure = match opened {
             Ok(indexer) => indexer.follow().await,
@@ -80,22 +88,28 @@ pub(super) async fn run(search: Arc<Inner>) {
         };
         let reason = match failure {
             Failure::Database(error) => {
-                tracing::warn!(%error, "cannot read the products for the search index");
-                search.follower.fail_waiting_calls();
+                tracing::warn!(locale = live.tag(), %error, "cannot read the products for the search index");
+                live.follower.fail_waiting_calls();
                 sleep(RETRY).await;
                 // An index on disk is still valid if the database has failed while it was opened.
-                opened = Indexer::open(&search, &location).await;
+                opened = Indexer::open(search, live, &location).await;
                 continue;
             }
             Failure::Index(error) => {
-                tracing::warn!(error, "the search index is damaged");
+                tracing::warn!(locale = live.tag(), error, "the search index is damaged");
                 "damage"
             }
             Failure::Outdated(reason) => reason,
+            Failure::Retired => return,
         };
-        tracing::info!(reason, "building the search index");
-        counter!("stanchion_search_builds_total", "reason" => reason).increment(1);
-        opened = Indexer::build(&search, &location).await;
+        let _permit = search.locales.build_permit(live).await;
+        tracing::info!(locale = live.tag(), reason, "building the search index");
+        counter!(
+            "stanchion_search_builds_total",
+            live.metric_labels(&[("reason", reason)])
+        )
+        .increment(1);
+        opened = Indexer::build(search, live, &location).await;
         if let Err(Failure::Index(error)) = &opened {
             tracing::warn!(
                 directory = %directory.display(),
@@ -108,11 +122,17 @@ pub(super) async fn run(search: Arc<Inner>) {
     }
 }
 
-/// Reports the age of the index. It is a task of its own, so that it also shows an indexer that hangs.
+/// Reports the age of each index. It is a task of its own, so that it also shows an indexer that hangs.
 pub(super) async fn measure_lag(search: Arc<Inner>) {
-    let lag = gauge!("stanchion_feed_lag_seconds", "consumer" => "search");
+    let report = |live: &LiveIndex| {
+        let labels = live.metric_labels(&[("consumer", "search")]);
+        gauge!("stanchion_feed_lag_seconds", labels).set(live.age().as_secs_f64());
+    };
     loop {
-        lag.set(search.age().as_secs_f64());
+        report(&search.original);
+        for live in search.locales.all() {
+            report(&live);
+        }
         sleep(RETRY).await;
     }
 }
@@ -126,13 +146,44 @@ async fn blocking<T: Send + 'static>(
     result.map_err(|error| Failure::Index(error.to_string()))
 }
 
+/// Returns the public locales whose texts belong in an index; `None` for the original's.
+fn indexed_locales(live: &LiveIndex, locales: &Locales) -> Option<Fallbacks> {
+    live.locale
+        .as_ref()
+        .map(|tag| locales.fallbacks(tag, false))
+}
+
+/// Returns the start of an index's note, which names everything whose change requires a new index.
+fn note_prefix(search: &Inner, live: &LiveIndex, locales: &Locales) -> String {
+    let mut prefix = search.format.clone();
+    for locale in indexed_locales(live, locales).unwrap_or_default().locales() {
+        prefix.extend([",", locale.tag.as_str()]);
+    }
+    prefix + " "
+}
+
+/// Reads the locales, and checks that the index is still needed.
+async fn read_locales(search: &Arc<Inner>, live: &LiveIndex) -> Result<Locales, Failure> {
+    let locales = search.shop.catalog().locales().await?;
+    match &live.locale {
+        None => locales::follow(search, &locales),
+        Some(tag) if locales.get(tag.as_str()).is_some_and(|own| own.is_public()) => {}
+        Some(_) => return Err(Failure::Retired),
+    }
+    Ok(locales)
+}
+
 struct Indexer<'a> {
-    search: &'a Inner,
+    search: &'a Arc<Inner>,
+    live: &'a LiveIndex,
+    locales: Locales,
+    /// The locales whose texts are indexed; `None` for the original texts.
+    fallbacks: Option<Fallbacks>,
     writer: Arc<Mutex<Writer>>,
     /// Position in the feed at which the index was opened or built.
     start: ClientPosition,
     categories: Arc<Categories>,
-    /// Products of renamed or moved categories. They stay here until their new state is committed, so that an error loses none.
+    /// Products of changed categories or labels. They stay here until their new state is committed, so that an error loses none.
     outdated: BTreeSet<Uuid>,
     currency: String,
     markets: Markets,
@@ -161,20 +212,29 @@ impl Drop for LastReference {
 
 impl<'a> Indexer<'a> {
     /// Continues with the index on disk.
-    async fn open(search: &'a Inner, location: &Arc<Location>) -> Result<Self, Failure> {
+    async fn open(
+        search: &'a Arc<Inner>,
+        live: &'a LiveIndex,
+        location: &Arc<Location>,
+    ) -> Result<Self, Failure> {
         let location = Arc::clone(location);
-        let analyzer = search.analyzer.clone();
+        let analyzer = live.analyzer.clone();
+        let permit = search.locales.batch_permit(live).await;
+        let locales = read_locales(search, live).await?;
         let opened = blocking(move || Writer::open(&location, analyzer)).await?;
+        drop(permit);
+        let prefix = note_prefix(search, live, &locales);
         let store = &search.shop.host().store;
         let usable = opened.and_then(|(writer, note)| {
-            let mut words = note.strip_prefix(&search.format)?.split(' ');
+            let mut words = note.strip_prefix(&prefix)?.split(' ');
             let position = store.read_change_cursor(words.next()?)?;
             let unreadable: Vec<Uuid> = words.filter_map(|id| id.parse().ok()).collect();
             Some((writer, position, unreadable))
         });
         let (writer, position, unreadable) = usable.ok_or(Failure::Outdated("missing"))?;
-        let mut indexer = Self::new(search, writer, position.clone());
+        let mut indexer = Self::new(search, live, locales, writer, position.clone());
         indexer.load_categories().await?;
+        indexer.load_labels().await?;
         // They are either reported again, or were repaired by hand while this server was not running.
         if !unreadable.is_empty() {
             indexer.replace(&unreadable).await?;
@@ -185,19 +245,28 @@ impl<'a> Indexer<'a> {
     }
 
     /// Builds a new index. The changes during the build follow from the feed.
-    async fn build(search: &'a Inner, location: &Arc<Location>) -> Result<Self, Failure> {
+    async fn build(
+        search: &'a Arc<Inner>,
+        live: &'a LiveIndex,
+        location: &Arc<Location>,
+    ) -> Result<Self, Failure> {
         let position = match search.shop.host().store.newest_change().await {
             Err(StoreError::ReadOnly(_)) => ClientPosition::UNKNOWN,
             position => position?,
         };
+        let locales = read_locales(search, live).await?;
         let location = Arc::clone(location);
-        let analyzer = search.analyzer.clone();
+        let analyzer = live.analyzer.clone();
         let writer = blocking(move || Writer::create(&location, analyzer)).await?;
-        let mut indexer = Self::new(search, writer, position.clone());
+        let mut indexer = Self::new(search, live, locales, writer, position.clone());
         indexer.load_categories().await?;
+        indexer.load_labels().await?;
         let mut after = None;
         let mut built = 0;
         loop {
+            if live.is_draft() {
+                return Err(Failure::Retired);
+            }
             let catalog = search.shop.catalog();
             let scanned = catalog.scan(after, &[]).await?;
             let products = scanned.products;
@@ -205,12 +274,17 @@ impl<'a> Indexer<'a> {
             indexer.follow_currency(&products);
             built += products.len();
             if built % PROGRESS < products.len() {
-                tracing::info!(products = built, "the search index is still being built");
+                tracing::info!(
+                    locale = live.tag(),
+                    products = built,
+                    "the search index is still being built"
+                );
             }
+            let fallbacks = indexer.fallbacks.clone();
             indexer
-                .write(move |writer| documents::add(writer, &products, &prior))
+                .write(move |writer| documents::add(writer, &products, &prior, fallbacks.as_ref()))
                 .await?;
-            search.state.send_modify(|state| state.built = built);
+            live.state.send_modify(|state| state.built = built);
             after = scanned.next;
             if after.is_none() {
                 break;
@@ -218,7 +292,11 @@ impl<'a> Indexer<'a> {
         }
         indexer.commit(&position).await?;
         indexer.load_side_data().await?;
-        tracing::info!(products = built, "built the search index");
+        tracing::info!(
+            locale = live.tag(),
+            products = built,
+            "built the search index"
+        );
         // On a standby the index cannot catch up, so it is served as stale until the promotion.
         if position == ClientPosition::UNKNOWN {
             indexer.publish(None);
@@ -226,11 +304,20 @@ impl<'a> Indexer<'a> {
         Ok(indexer)
     }
 
-    fn new(search: &'a Inner, writer: Writer, start: ClientPosition) -> Self {
+    fn new(
+        search: &'a Arc<Inner>,
+        live: &'a LiveIndex,
+        locales: Locales,
+        writer: Writer,
+        start: ClientPosition,
+    ) -> Self {
         let now = search.shop.host().clock.monotonic();
         let writer = Arc::new(Mutex::new(writer));
         Self {
             search,
+            live,
+            fallbacks: indexed_locales(live, &locales),
+            locales,
             _last_reference: LastReference(Some(Arc::clone(&writer))),
             writer,
             start,
@@ -248,11 +335,11 @@ impl<'a> Indexer<'a> {
     /// Applies the feed until the index must be built again.
     async fn follow(mut self) -> Failure {
         self.following_since = self.saved_at;
-        let search = self.search;
-        let store = &search.shop.host().store;
+        let live = self.live;
+        let store = &self.search.shop.host().store;
         let tail = store.tail_from("search", self.start.clone()).page(PAGE);
         let tail = tail.in_background();
-        match search.follower.follow(tail, &mut self).await {
+        match live.follower.follow(tail, &mut self).await {
             Failure::Database(_) if self.needs_repair() => Failure::Outdated("damage"),
             Failure::Database(_) => Failure::Outdated("standby"),
             failure => failure,
@@ -265,7 +352,7 @@ impl<'a> Indexer<'a> {
     }
 
     fn has_published(&self) -> bool {
-        self.search.state.borrow().index.is_some()
+        self.live.has_index()
     }
 
     /// Writes a page of changes to the index. It can be repeated after an error, because it writes the present state of each product.
@@ -273,6 +360,7 @@ impl<'a> Indexer<'a> {
         let mut ids = BTreeSet::new();
         let mut levels = Vec::new();
         let mut has_categories = false;
+        let mut has_locales = false;
         let mut has_markets = false;
         let mut has_popularity = false;
         let mut has_synonyms = false;
@@ -283,6 +371,7 @@ impl<'a> Indexer<'a> {
                 (PURGE, Ok(id)) if id.is_nil() => has_popularity = true,
                 (TOPIC | PURGE, Ok(id)) => _ = ids.insert(id),
                 (CATEGORY_TOPIC, _) => has_categories = true,
+                (LOCALE_TOPIC, _) => has_locales = true,
                 (MARKET_TOPIC, _) => has_markets = true,
                 (SYNONYMS_TOPIC, _) => has_synonyms = true,
                 (stanchion_stock::TOPIC, _) => {
@@ -290,6 +379,9 @@ impl<'a> Indexer<'a> {
                 }
                 _ => {}
             }
+        }
+        if has_locales {
+            self.load_locales().await?;
         }
         if has_categories {
             self.load_categories().await?;
@@ -318,6 +410,7 @@ impl<'a> Indexer<'a> {
     async fn replace(&mut self, mut ids: &[Uuid]) -> Result<(), Failure> {
         let catalog = self.search.shop.catalog();
         while !ids.is_empty() {
+            let _permit = self.batch_permit().await;
             let wanted = &ids[..ids.len().min(PRODUCTS)];
             let found = catalog.stored_products(wanted, PRODUCT_BYTES).await?;
             let (outdated, rest) = ids.split_at(found.len());
@@ -331,9 +424,10 @@ impl<'a> Indexer<'a> {
             for variant in products.iter().flat_map(|product| &product.variants) {
                 self.bundles.sku_changed(&variant.fields.sku);
             }
+            let fallbacks = self.fallbacks.clone();
             self.write(move |writer| {
                 outdated.iter().for_each(|id| writer.remove(*id));
-                documents::add(writer, &products, &prior)
+                documents::add(writer, &products, &prior, fallbacks.as_ref())
             })
             .await?;
         }
@@ -359,6 +453,7 @@ impl<'a> Indexer<'a> {
         let stock = self.search.shop.stock().backend();
         let mut after = String::new();
         loop {
+            let _permit = self.batch_permit().await;
             let rows = stock.rows_after(&after, PAGE as u32).await?;
             let Some(last) = rows.last() else {
                 return Ok(());
@@ -371,6 +466,7 @@ impl<'a> Indexer<'a> {
 
     /// Loads the categories. This must precede the products, which are indexed with their names.
     async fn load_categories(&mut self) -> Result<(), Failure> {
+        let _permit = self.batch_permit().await;
         let categories = Categories::read(self.search.shop.catalog()).await?;
         let parents = categories.parents();
         let rules = categories.rules();
@@ -379,12 +475,49 @@ impl<'a> Indexer<'a> {
             writer.set_parents(parents)
         })
         .await?;
-        let paths = categories.paths();
+        let paths = categories.paths(self.fallbacks.as_ref());
         let outdated = self
             .write(|writer| writer.set_category_paths(paths))
             .await?;
         self.outdated.extend(outdated);
         self.categories = Arc::new(categories);
+        Ok(())
+    }
+
+    async fn load_locales(&mut self) -> Result<(), Failure> {
+        let _permit = self.batch_permit().await;
+        let locales = read_locales(self.search, self.live).await?;
+        if note_prefix(self.search, self.live, &locales)
+            != note_prefix(self.search, self.live, &self.locales)
+        {
+            return Err(Failure::Retired);
+        }
+        let fallbacks = indexed_locales(self.live, &locales);
+        self.locales = locales;
+        if fallbacks != self.fallbacks {
+            self.fallbacks = fallbacks;
+            self.load_labels().await?;
+        }
+        Ok(())
+    }
+
+    /// Gives the writer the labels of values. Like the categories, they must precede the products.
+    async fn load_labels(&mut self) -> Result<(), Failure> {
+        let Some(fallbacks) = self.fallbacks.clone() else {
+            return Ok(());
+        };
+        let outdated = self
+            .write(move |writer| {
+                let best_last = fallbacks
+                    .locales()
+                    .iter()
+                    .rev()
+                    .flat_map(|locale| locale.labels.iter())
+                    .filter_map(|(name, value, label)| Some((name, value?, label)));
+                writer.set_value_labels(best_last)
+            })
+            .await?;
+        self.outdated.extend(outdated);
         Ok(())
     }
 
@@ -408,6 +541,7 @@ impl<'a> Indexer<'a> {
     }
 
     async fn load_popularity(&self) -> Result<(), Failure> {
+        let _permit = self.batch_permit().await;
         let popular = self.search.shop.catalog().popularity().await?;
         self.write(move |writer| {
             writer.set_popularity(&popular);
@@ -454,7 +588,8 @@ impl<'a> Indexer<'a> {
         let cursor = self.search.shop.host().store.change_cursor(position);
         let unreadable = self.search.shop.catalog().known_unreadable();
         let words = std::iter::once(cursor).chain(unreadable.iter().map(Uuid::to_string));
-        let note = self.search.format.clone() + &words.collect::<Vec<_>>().join(" ");
+        let note = note_prefix(self.search, self.live, &self.locales)
+            + &words.collect::<Vec<_>>().join(" ");
         self.saved_at = self.now();
         self.write(move |writer| writer.commit(&note)).await
     }
@@ -466,15 +601,21 @@ impl<'a> Indexer<'a> {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .snapshot();
-        gauge!("stanchion_search_indexed_variants").set(snapshot.variants() as f64);
+        gauge!(
+            "stanchion_search_indexed_variants",
+            self.live.metric_labels(&[])
+        )
+        .set(snapshot.variants() as f64);
         let index = Index {
             snapshot,
+            locale: self.live.locale.clone(),
+            locales: self.locales.clone(),
             categories: Arc::clone(&self.categories),
             currency: self.currency.clone(),
             markets: self.markets.clone(),
             is_damaged: Arc::clone(&self.is_damaged),
         };
-        self.search.state.send_modify(|state| {
+        self.live.state.send_modify(|state| {
             state.index = Some(Arc::new(index));
             state.read_at = read_at.unwrap_or(state.read_at);
         });
@@ -486,6 +627,10 @@ impl<'a> Indexer<'a> {
     ) -> Result<T, Failure> {
         let writer = Arc::clone(&self.writer);
         blocking(move || work(&mut writer.lock().unwrap_or_else(PoisonError::into_inner))).await
+    }
+
+    async fn batch_permit(&self) -> Option<SemaphorePermit<'a>> {
+        self.search.locales.batch_permit(self.live).await
     }
 
     fn now(&self) -> Duration {
@@ -520,7 +665,7 @@ impl Consumer for Indexer<'_> {
                 true
             }
             Failure::Database(_) => self.needs_repair(),
-            Failure::Index(_) | Failure::Outdated(_) => true,
+            Failure::Index(_) | Failure::Outdated(_) | Failure::Retired => true,
         }
     }
 }

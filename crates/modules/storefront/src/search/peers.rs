@@ -4,6 +4,7 @@
 //! the old ones serve everything. But if no server has an index, as after a restore, waiting would only stop the checkouts as well.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use stanchion_web::FailureLog;
@@ -19,10 +20,10 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) async fn watch(search: Arc<Inner>) {
     let store = &search.shop.host().store;
-    while search.state.borrow().index.is_none() {
+    while !search.original.has_index() {
         // Readiness reports an outage of the database by itself.
         if let Ok(has_peer) = store.has_heartbeat(SERVICE).await {
-            search.state.send_modify(|state| state.is_alone = !has_peer);
+            search.is_alone.store(!has_peer, Ordering::Relaxed);
         }
         tokio::time::sleep(CHECK_INTERVAL).await;
     }

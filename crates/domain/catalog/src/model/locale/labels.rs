@@ -57,6 +57,10 @@ pub fn label_key(text: &str) -> String {
 }
 
 impl Labels {
+    pub(super) fn contains(&self, name: &str) -> bool {
+        self.0.contains_key(&label_key(name))
+    }
+
     /// Finds the translation of an option's or an attribute's name.
     pub fn name_label(&self, name: &str) -> Option<&str> {
         self.0.get(&label_key(name))?.label.as_deref()

@@ -10,14 +10,14 @@ use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::extract::{ProductPath, ProductRef};
 use stanchion_shop::problems::to_problem;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::extract::{Parameters, number, once};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
 use super::get::{load, read_view};
 use crate::problems::PageProblems;
 use crate::routes::caching::CacheHeaders;
-use crate::search::{Found, Latest, SearchItem};
+use crate::search::{Found, Latest, RequestedView, SearchItem};
 use crate::{Freshness, Storefront, json};
 
 const DEFAULT_LIMIT: u32 = 8;
@@ -38,6 +38,7 @@ pub(crate) struct RelatedProducts<'a> {
         ProductPath,
         ("limit" = Option<u32>, Query, description = "Maximum number of products; default 8", minimum = 1, maximum = 24),
         ("market" = Option<String>, Query, description = "Key of a market. The list then has only what is for sale there, at its prices"),
+        ("locale" = Option<String>, Query, description = "A language tag such as `fr-CH`, for translated names and `labels`"),
     ),
     responses(
         (status = 200, description = "Related products", body = RelatedProducts<'static>, headers(
@@ -55,9 +56,9 @@ pub(crate) async fn list_related_products(
     request: CacheHeaders,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let (limit, market) = parse(parameters)?;
+    let (limit, view) = parse(parameters)?;
     let freshness = request.freshness.unwrap_or(Freshness::Known);
-    let found = match &market {
+    let found = match &view.market {
         Some(key) => {
             Box::pin(read_view(
                 &storefront,
@@ -75,8 +76,9 @@ pub(crate) async fn list_related_products(
         .value
         .filter(|page| page.is_public || can_read_inactive(&caller))
         .ok_or(ProblemKind::NOT_FOUND)?;
-    // A storefront that reloads its pages after `market.updated` would otherwise keep the old rate until the next event.
-    let latest = if market.is_some() && request.freshness.is_some() {
+    // A storefront that reloads its pages after `market.updated` or `locale.updated` would otherwise keep the old rate or labels.
+    let latest = if (view.market.is_some() || view.locale.is_some()) && request.freshness.is_some()
+    {
         Latest::Preferred
     } else {
         Latest::Optional
@@ -87,7 +89,7 @@ pub(crate) async fn list_related_products(
                 &storefront,
                 &caller,
                 latest,
-                market.as_deref(),
+                &view,
                 page.id,
                 category,
                 limit,
@@ -104,19 +106,18 @@ pub(crate) async fn list_related_products(
     Ok(request.respond_uncached(&storefront, body))
 }
 
-/// Reads `limit` and `market`.
-fn parse(parameters: Parameters) -> Result<(usize, Option<String>), Problem> {
+/// Reads `limit`, `market` and `locale`.
+fn parse(parameters: Parameters) -> Result<(usize, RequestedView), Problem> {
     let mut limit = None;
-    let mut market = None;
+    let mut view = RequestedView::default();
     for (name, value) in parameters {
         match name.as_str() {
             "limit" => once(&mut limit, &name, number(&name, &value)?)?,
-            "market" => once(&mut market, &name, value)?,
-            _ => return Err(unknown(&name)),
+            _ => view.set(&name, value)?,
         }
     }
     match limit.unwrap_or(DEFAULT_LIMIT) {
-        limit @ 1..=MAX_LIMIT => Ok((limit as usize, market)),
+        limit @ 1..=MAX_LIMIT => Ok((limit as usize, view)),
         _ => Err(Problem::new(ProblemKind::BAD_REQUEST).detail("`limit` must be from 1 to 24")),
     }
 }
@@ -126,7 +127,7 @@ async fn find(
     storefront: &Storefront,
     caller: &Caller,
     latest: Latest,
-    market: Option<&str>,
+    view: &RequestedView,
     id: Uuid,
     category: String,
     limit: usize,
@@ -139,9 +140,7 @@ async fn find(
         limit: limit + 1,
         ..Query::default()
     };
-    let search = storefront
-        .search
-        .search(caller, latest, query, market, None);
+    let search = storefront.search.search(caller, latest, query, view, None);
     let mut found = search.await.ok()?;
     found.results.hits.retain(|hit| hit.id != id);
     found.results.hits.truncate(limit);

@@ -15,7 +15,7 @@ use utoipa::{PartialSchema, ToSchema};
 
 use super::unmatched::SentFilters;
 use crate::Storefront;
-use crate::search::{DISABLED, parse_rule};
+use crate::search::{DISABLED, RequestedView, parse_rule};
 
 const DEFAULT_LIMIT: u32 = 24;
 const MAX_OFFSET: u32 = 1_000;
@@ -50,7 +50,7 @@ impl ToSchema for SortName {}
 #[derive(Default)]
 pub(super) struct SearchParameters {
     pub(super) query: Query,
-    pub(super) market: Option<String>,
+    pub(super) view: RequestedView,
     pub(super) cursor: Option<String>,
     pub(super) filters: SentFilters,
 }
@@ -77,7 +77,7 @@ impl SearchParameters {
                 "sort" => once(&mut sort, &name, parse_sort(&value)?)?,
                 "limit" => once(&mut limit, &name, number(&name, &value)?)?,
                 "offset" => once(&mut offset, &name, number(&name, &value)?)?,
-                "market" => once(&mut read.market, &name, value)?,
+                "market" | "locale" => read.view.set(&name, value)?,
                 "cursor" => once(&mut read.cursor, &name, value)?,
                 _ => read.add_filter(&name, &value)?,
             }
