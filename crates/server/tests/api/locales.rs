@@ -5,6 +5,7 @@ mod editing;
 mod pages;
 mod privacy;
 mod random_edits;
+mod search;
 mod settings;
 mod translators;
 

@@ -279,6 +279,10 @@ async fn shoppers_can_search_while_postgres_is_stopped() {
     let market = json!({"currency": "CHF", "status": "public", "rate": "1", "follows_sales": true});
     server.put("/v1/markets/ch", market).await;
     assert_eq!(server.get("/v1/search?q=mug").await["total"], 1);
+    server
+        .put("/v1/locales/fr", json!({"status": "public"}))
+        .await;
+    assert_eq!(server.get("/v1/search?q=mug&locale=fr").await["total"], 1);
     postgres.stop().await;
     let is_marked = async || {
         let request = server.anonymous(Method::GET, "/v1/search?q=mug&facet=category");
@@ -293,6 +297,8 @@ async fn shoppers_can_search_while_postgres_is_stopped() {
     eventually("the results are marked as stale", DEADLINE, is_marked).await;
     let abroad = server.json("/v1/search?market=ch").await;
     assert_eq!(abroad["items"][0]["variant"]["price"]["currency"], "CHF");
+    let french = server.json("/v1/search?q=mug&locale=fr").await;
+    assert_eq!(french["items"][0]["locale"], "fr");
     assert_eq!(server.json("/v1/search?q=kayak").await["total"], 0);
     server
         .logs("cannot save the counts of missed searches")
@@ -319,4 +325,100 @@ async fn shoppers_can_search_while_postgres_is_stopped() {
         misses["items"][0]["q"] == "canoe"
     };
     eventually("misses are counted again", DEADLINE, is_counted).await;
+}
+
+async fn change_french(server: &Server, fields: serde_json::Value) {
+    let stored = server.request(Method::GET, "/v1/locales/fr").fetch().await;
+    let change = server
+        .request(Method::PUT, "/v1/locales/fr")
+        .header("if-match", &stored.headers()["etag"])
+        .json(&fields);
+    assert_eq!(change.fetch().await.status(), 200);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_locales_index_is_reused_after_a_restart_and_deleted_for_a_draft() {
+    let directory = TempDir::new().expect("a directory");
+    let path = directory.path();
+    let other = Server::with_key(serve(path).env("STANCHION_SEARCH__ENABLED", "false")).await;
+    other
+        .put("/v1/locales/fr", json!({"status": "public"}))
+        .await;
+    let mut sofa = product("SOFA");
+    sofa["attributes"] = json!({"color": "Red"});
+    other.post("/v1/products", sofa).await;
+    let red = "/v1/search?locale=fr&q=rouge";
+    let server = Server::with_key(serve(path)).await;
+    assert_eq!(server.get(red).await["total"], 0);
+    server.stop().await;
+
+    change_french(
+        &other,
+        json!({"labels": {"color": {"values": {"red": "Rouge"}}}}),
+    )
+    .await;
+    let server = Server::with_key(serve(path)).await;
+    assert_eq!(server.get(red).await["total"], 1);
+    assert_contains(
+        &server.text("/metrics").await,
+        "stanchion_search_indexed_variants{locale=\"fr\"} 1",
+    );
+    let french = path.join("stanchion-data/search/locale-fr");
+    assert!(french.join("index-1").exists(), "it was built again");
+
+    change_french(&other, json!({"status": "draft"})).await;
+    eventually("the index is deleted", DEADLINE, async || !french.exists()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn the_original_answers_for_a_locale_whose_build_delays_no_other() {
+    let directory = TempDir::new().expect("a directory");
+    let database = Postgres::shared().await.empty_database().await;
+    let server = Server::with_key(serve(directory.path()).migrating(database.url())).await;
+    server
+        .put("/v1/locales/de", json!({"status": "public"}))
+        .await;
+    server
+        .put("/v1/locales/fr", json!({"status": "draft"}))
+        .await;
+    let mut jar = product("JAR");
+    jar["translations"] = json!({"fr": {"name": "Bocal"}});
+    let jar = server.post("/v1/products", jar).await;
+    for path in ["/v1/search", "/v1/search?locale=de"] {
+        assert_eq!(server.get(path).await["total"], 1);
+    }
+    // A build reads the synonyms, and a new price does not.
+    let mut other = PgConnection::connect(database.url())
+        .await
+        .expect("a session");
+    let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.locale_synonyms");
+    lock.execute(&mut other).await.expect("a lock");
+    change_french(&server, json!({"status": "public"})).await;
+
+    let path = format!("/v1/products/{}", jar["id"].as_str().expect("an id"));
+    let change = server
+        .request(Method::PATCH, &path)
+        .header("if-match", "*")
+        .json(&json!({"regular_price": 7}));
+    assert_eq!(change.fetch().await.status(), 200);
+    for path in ["/v1/search?price_max=7", "/v1/search?price_max=7&locale=de"] {
+        assert_eq!(server.get(path).await["total"], 1);
+    }
+    assert_eq!(server.status("/readyz").await, 200);
+    let french = server
+        .anonymous(Method::GET, "/v1/search?price_max=7&locale=fr")
+        .fetch()
+        .await;
+    assert_contains(
+        french.headers()["cache-status"].to_str().expect("text"),
+        "detail=stale",
+    );
+    let page: serde_json::Value = french.json().await.expect("JSON");
+    assert_eq!(page["items"][0]["name"], "Bocal");
+    let is_found = async || server.json("/v1/search?locale=fr&q=bocaux").await["total"] == 1;
+    assert!(!is_found().await);
+
+    other.close().await.expect("the lock is free");
+    eventually("the French index answers", DEADLINE, is_found).await;
 }
