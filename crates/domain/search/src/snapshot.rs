@@ -352,8 +352,10 @@ impl Snapshot {
     }
 
     /// Lists the alphabetic terms of names and labels that a fuzzy query accepts.
+    /// They must start with `mark`, which is empty for plain words, and are returned without it.
     pub(crate) fn similar_terms(
         &self,
+        mark: &str,
         query: &FuzzyTermQuery,
     ) -> Result<BTreeSet<String>, SearchError> {
         let automaton = query.automaton()?;
@@ -368,8 +370,10 @@ impl Snapshot {
                         // A million SKUs can start with the same letters. A colon sorts right after the digits, so this skips them all.
                         let next = format!("{}:", &term[..digit]);
                         terms = index.terms().search(&automaton).ge(next).into_stream()?;
-                    } else if term.chars().all(char::is_alphabetic) {
-                        found.insert(term.into_owned());
+                    } else if let Some(word) = term.strip_prefix(mark)
+                        && word.chars().all(char::is_alphabetic)
+                    {
+                        found.insert(word.to_owned());
                     }
                 }
             }

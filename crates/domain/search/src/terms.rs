@@ -23,7 +23,7 @@ use words::{Gap, Word, add_written_words, fold, join, split};
 const DERIVED: &str = "·";
 
 /// Mark of the end of a compound. The letters follow in reverse, so that a prefix finds all compounds with an ending.
-const ENDING: &str = "‹";
+pub(crate) const ENDING: &str = "‹";
 /// The same for a German adjective whose suffix looks like a noun.
 const ADJECTIVE_ENDING: &str = "«";
 /// Prefix that tells the head of a label from that of a name.
@@ -260,7 +260,7 @@ impl Collector {
 }
 
 /// Returns the term for the end of a compound, unless it is too short.
-fn ending(mark: &str, end: &str) -> Option<String> {
+pub(crate) fn ending(mark: &str, end: &str) -> Option<String> {
     let is_word = end.chars().count() >= MIN_PART && !end.contains(char::is_numeric);
     is_word.then(|| mark.chars().chain(end.chars().rev()).collect())
 }

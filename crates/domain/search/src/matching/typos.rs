@@ -13,6 +13,7 @@ use super::word::{Tier, Word};
 use crate::model::SearchError;
 use crate::schema::FIELDS;
 use crate::snapshot::{Docs, Snapshot};
+use crate::terms::{ENDING, ending};
 
 /// Shortest word that is corrected, in characters.
 const SHORT: usize = 4;
@@ -96,12 +97,15 @@ impl Corrector<'_> {
         if let Some(synonym) = self.closest_synonym(word)? {
             return Ok(Some(synonym));
         }
+        if let Some(last_part) = self.closest_last_part(word)? {
+            return Ok(Some(last_part));
+        }
         let typo = &word.wanted.text;
         if !word.wanted.is_last || typo.chars().count() < MEDIUM {
             return Ok(None);
         }
         let query = FuzzyTermQuery::new_prefix(term(typo), 1, true);
-        let candidates = self.index.similar_terms(&query)?;
+        let candidates = self.index.similar_terms("", &query)?;
         self.choose(candidates, |word| {
             is_misspelled_start(typo, word).then_some(1)
         })
@@ -114,7 +118,7 @@ impl Corrector<'_> {
             return Ok(None);
         }
         let query = FuzzyTermQuery::new_prefix(term(start), 0, true);
-        let completion = self.choose(self.index.similar_terms(&query)?, |word| {
+        let completion = self.choose(self.index.similar_terms("", &query)?, |word| {
             match word.strip_prefix(start.as_str())?.chars().count() {
                 1 => Some(1),
                 MIN_OMITTED.. => Some(MIN_OMITTED),
@@ -139,14 +143,54 @@ impl Corrector<'_> {
         };
         let analyzer = &self.index.analyzer;
         let closest = analyzer.synonyms.first_words().filter(is_close).min();
-        let Some(wanted) =
-            closest.and_then(|text| analyzer.parse(text, &BTreeMap::new()).words.pop())
+        closest.map_or(Ok(None), |text| self.look_up(text))
+    }
+
+    /// Corrects a word to the last part of a compound, because a shop that sells a "Barhocker" may never write `Hocker` by itself.
+    ///
+    /// The index does not know where that part begins. It must therefore be long and keep the word's first letter, or `tasche` would find
+    /// the `tsche` of "Rutsche" and the `asche` of "Flasche".
+    fn closest_last_part(&self, word: &Word) -> Result<Option<Correction>, SearchError> {
+        let typo = &word.wanted.text;
+        let may_be_part = !word.wanted.endings.is_empty() && typo.chars().count() + 1 >= MEDIUM;
+        let Some(wanted) = ending(ENDING, typo).filter(|_| may_be_part) else {
+            return Ok(None);
+        };
+        let is_close = |part: &&str| {
+            part.chars().next() == typo.chars().next()
+                && part.chars().count() >= MEDIUM
+                && edits(typo, part) == 1
+        };
+        let query = FuzzyTermQuery::new_prefix(term(&wanted), 1, true);
+        let mut parts = BTreeSet::new();
+        for reversed in self.index.similar_terms(ENDING, &query)? {
+            let compound: String = reversed.chars().rev().collect();
+            let ends = compound.char_indices().map(|(at, _)| &compound[at..]);
+            parts.extend(ends.filter(is_close).map(str::to_owned));
+        }
+        let mut corrections = Vec::new();
+        for part in &parts {
+            corrections.extend(self.look_up(part)?);
+        }
+        Ok(corrections
+            .into_iter()
+            .max_by_key(|correction| correction.docs.intersection_count(&self.context)))
+    }
+
+    /// Returns `text` as a correction, if a search for it finds a visible product by its name or a label.
+    fn look_up(&self, text: &str) -> Result<Option<Correction>, SearchError> {
+        let Some(wanted) = self
+            .index
+            .analyzer
+            .parse(text, &BTreeMap::new())
+            .words
+            .pop()
         else {
             return Ok(None);
         };
-        let synonym = Word::find(self.index, wanted, self.visible)?;
-        let docs = synonym.up_to(Tier::Label).clone();
-        let text = synonym.wanted.text;
+        let word = Word::find(self.index, wanted, self.visible)?;
+        let docs = word.up_to(Tier::Label).clone();
+        let text = word.wanted.text;
         Ok((!docs.is_clear()).then_some(Correction { text, docs }))
     }
 
@@ -178,7 +222,7 @@ impl Corrector<'_> {
     fn closest(&self, typo: &str, max_edits: u8) -> Result<Option<Correction>, SearchError> {
         let query = FuzzyTermQuery::new(term(typo), max_edits, true);
         let allowed = 1..=usize::from(max_edits);
-        self.choose(self.index.similar_terms(&query)?, |word| {
+        self.choose(self.index.similar_terms("", &query)?, |word| {
             Some(edits(typo, word)).filter(|edits| allowed.contains(edits))
         })
     }

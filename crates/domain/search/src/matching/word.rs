@@ -219,7 +219,7 @@ fn find_unfinished_compound(index: &Snapshot, wanted: &Wanted) -> Result<Docs, S
 /// Finds the words that start like the wanted one: `capri` for `cap`, and `s24` for `s24+`.
 fn with_start(index: &Snapshot, field: Field, wanted: &Wanted) -> Result<Docs, SearchError> {
     if wanted.is_prefix {
-        index.with_prefix(field, &wanted.text)
+        index.with_prefix(field, wanted.prefix_stem.as_ref().unwrap_or(&wanted.text))
     } else {
         index.with_any(field, &wanted.without_suffix)
     }

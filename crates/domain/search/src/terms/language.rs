@@ -196,12 +196,14 @@ impl Language {
     fn articles_and_conjunctions(self) -> &'static [&'static str] {
         match self.0 {
             "en" => &["a", "an", "and", "or", "the"],
-            "de" => &["das", "der", "die", "und"],
-            "es" => &["el", "la", "las", "los", "y"],
-            "fr" => &["et", "la", "le", "les"],
-            "it" => &["e", "il", "la", "le"],
+            "de" => &[
+                "das", "dem", "den", "der", "die", "ein", "eine", "einem", "einen", "einer", "und",
+            ],
+            "es" => &["el", "la", "las", "los", "un", "una", "y"],
+            "fr" => &["et", "la", "le", "les", "un", "une"],
+            "it" => &["e", "il", "la", "le", "un", "una"],
             "nl" => &["de", "een", "en", "het"],
-            "pt" => &["a", "e", "o"],
+            "pt" => &["a", "e", "o", "um", "uma"],
             _ => &[],
         }
     }

@@ -16,6 +16,8 @@ const MAX_TEXT: usize = 1_000;
 const MAX_WORDS: usize = 16;
 /// Longest part of a compound that is looked up, in characters.
 const MAX_PART: usize = 16;
+/// Shortest stem that counts as the start of a compound, in characters. The `schal` of `schalen` would find a "Schalter".
+const MIN_FIRST_STEM: usize = 7;
 
 /// An analyzed search text.
 pub(crate) struct Text {
@@ -53,6 +55,8 @@ pub(crate) struct Wanted {
     pub(crate) has_synonyms: bool,
     /// Whether it can be the start of a longer word.
     pub(crate) is_prefix: bool,
+    /// A stem that replaces it as a prefix, because a compound starts with the singular: `bremsbeläge` finds a "Bremsbelagsatz".
+    pub(crate) prefix_stem: Option<String>,
     /// Whether it ends the text, so that the shopper may still be typing it.
     pub(crate) is_last: bool,
     /// Prefixes of the terms of compounds that end with the word.
@@ -219,6 +223,16 @@ fn compound_parts(word: &str, language: Language) -> Vec<(Vec<String>, String)> 
         .collect()
 }
 
+fn prefix_stem(word: &str, language: Language) -> Option<String> {
+    if !language.joins_nouns() {
+        return None;
+    }
+    language
+        .stems(word)
+        .into_iter()
+        .find(|stem| word.starts_with(stem.as_str()) && stem.chars().count() >= MIN_FIRST_STEM)
+}
+
 /// Whether a word is a single letter that an apostrophe attaches to a longer word, as in `women's` and `l'huile`.
 fn is_clitic(words: &[Word], at: usize) -> bool {
     matches!(words[at].text.as_bytes(), [b'a'..=b'z'])
@@ -341,6 +355,7 @@ impl Wanted {
             compound_parts,
             has_synonyms: false,
             is_prefix: may_continue && !is_number,
+            prefix_stem: prefix_stem(text, language),
             is_last,
             correctable: language.forms(text),
             endings: endings.flat_map(|word| wanted_endings(&word)).collect(),

@@ -6,6 +6,7 @@
 
 mod files;
 mod index;
+mod languages;
 mod markets;
 mod model;
 mod precision;
