@@ -21,5 +21,5 @@ pub use model::{
 };
 pub use rules::{Condition, Rule};
 pub use snapshot::Snapshot;
-pub use terms::{Analyzer, Language, Synonyms};
+pub use terms::{Analyzer, Language, Synonyms, alphabetical_key};
 pub use writer::Writer;

@@ -26,6 +26,8 @@ pub struct Product {
     pub slug: String,
     /// Name.
     pub name: String,
+    /// The untranslated name, if `name` is a translation, which may have lost the brand. Its words count like those of a marketing tag.
+    pub original_name: Option<String>,
     /// Key for [`Sort::Name`].
     pub name_key: String,
     /// Description, as plain text or HTML.

@@ -11,7 +11,7 @@ use tantivy::{TantivyDocument, Term};
 use unicode_normalization::UnicodeNormalization as _;
 
 use crate::model::{Attribute, Product, Variant};
-use crate::terms::{Analyzer, whole};
+use crate::terms::{Analyzer, Language, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
 pub(crate) const FORMAT: u32 = 12;
@@ -264,6 +264,11 @@ fn product_texts(analyzer: &Analyzer, shared: &SharedTexts, product: &Product) -
         (fields.trusted_labels, weak.clone()),
         (fields.labels, weak),
     ];
+    if let Some(original) = &product.original_name {
+        // The rules of German would find a `Ring` in the English "Spring".
+        let terms = Analyzer::new(Language::NONE).body_terms(original);
+        texts.push((fields.labels, terms));
+    }
     for category in &product.categories {
         texts.push((fields.values, format!(":{category}")));
         texts.push((fields.tags, Tag::value("", category)));

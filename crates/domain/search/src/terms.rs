@@ -3,6 +3,7 @@
 //! The index contains each word as it is written, for exact matches and prefixes. It also contains derived forms, such as stems.
 
 mod adjectives;
+mod alphabet;
 mod html;
 mod language;
 mod numbers;
@@ -13,6 +14,7 @@ mod text;
 mod units;
 mod words;
 
+pub use alphabet::alphabetical_key;
 pub use language::Language;
 pub(crate) use order::NaturalKey;
 pub use synonyms::Synonyms;

@@ -49,3 +49,23 @@ fn an_indefinite_article_does_not_narrow_a_search() {
         assert_eq!(hits(&index_in(language, &products), text), "2 1", "{text}");
     }
 }
+
+#[test]
+fn the_original_name_keeps_its_brand_findable_but_does_not_name_a_type() {
+    let translated = |id: usize, name: &str, original: &str| Product {
+        original_name: Some(original.to_owned()),
+        ..product(id, &id.to_string(), name, "")
+    };
+    let products = [
+        translated(1, "Sparkle Vase", "Sparkle Vase"),
+        translated(2, "Sektglas", "Sparkle Spring Glass"),
+        translated(3, "Kurze Hose", "Shorts"),
+        translated(4, "Lange Hose", "Trousers"),
+        translated(5, "Gartenschlauch", "Garden Hose"),
+    ];
+    let index = index_in("de", &products);
+    assert_eq!(hits(&index, "sparkle"), "1 2");
+    assert_eq!(hits(&index, "sparkle glas"), "2");
+    assert_eq!(hits(&index, "hose"), "4 3");
+    assert_eq!(hits(&index, "ring"), "");
+}

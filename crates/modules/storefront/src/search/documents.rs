@@ -7,7 +7,7 @@ use stanchion_catalog::{
     Attributes, Audience, Fallbacks, IndexedItem, ItemRecords, PriorPrices, Product, ProductItem,
     Scalar, Status, Variant, ViewContext, sort_key,
 };
-use stanchion_search::{Attribute, Hit, SearchError, Writer};
+use stanchion_search::{Attribute, Hit, SearchError, Writer, alphabetical_key};
 use stanchion_shop::Availability;
 use utoipa::ToSchema;
 
@@ -92,10 +92,16 @@ fn to_indexed(
         .map(|fallbacks| fallbacks.texts(|tag| Some(&fields.translations.get(tag)?.texts)))
         .unwrap_or_default();
     let name = texts.name.unwrap_or_else(|| fields.name.clone());
+    let name_key = match fallbacks.and_then(|fallbacks| fallbacks.locales().first()) {
+        Some(locale) => alphabetical_key(locale.tag.language(), &name),
+        // The original's cursors must also work on servers of other releases.
+        None => sort_key(&name),
+    };
     stanchion_search::Product {
         id: product.id,
         slug: fields.slug.clone(),
-        name_key: sort_key(&name),
+        name_key,
+        original_name: (name != fields.name).then(|| fields.name.clone()),
         name,
         description: texts
             .description
