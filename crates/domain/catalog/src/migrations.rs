@@ -59,6 +59,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "locales",
             sql: include_str!("../migrations/sqlite/0011_locales.sql"),
         },
+        Migration {
+            version: 12,
+            name: "locale_searches",
+            sql: include_str!("../migrations/sqlite/0012_locale_searches.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -115,6 +120,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 11,
             name: "locales",
             sql: include_str!("../migrations/postgres/0011_locales.sql"),
+        },
+        Migration {
+            version: 12,
+            name: "locale_searches",
+            sql: include_str!("../migrations/postgres/0012_locale_searches.sql"),
         },
     ],
 };

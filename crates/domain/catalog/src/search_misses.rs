@@ -1,26 +1,41 @@
 //! Counts of the searches that found nothing or lost a word. Nothing about the shopper is stored.
+//!
+//! Each locale has its own list, and `None` stands for the original language.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use serde::Serialize;
 use stanchion_kernel::Timestamp;
-use stanchion_store::query::{Query, Row};
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::StoreError;
+use stanchion_store::query::Row;
 use utoipa::ToSchema;
 
-use crate::Catalog;
-use crate::sql::{json, statement, texts};
+use crate::sql::{ByLanguage, json, texts};
+use crate::{Catalog, LanguageTag};
 
-const COUNT: &str = include_str!("search_misses/count.sql");
-const PRUNE: &str = include_str!("search_misses/prune.sql");
-const LIST: &str =
-    "SELECT q, dropped_words, count, last_counted_at FROM stanchion_catalog.search_misses
-    ORDER BY count DESC, last_counted_at DESC, q LIMIT $1";
-static DELETE: Statement = statement(
-    "search_miss_delete",
-    "DELETE FROM stanchion_catalog.search_misses WHERE q {in texts $1} RETURNING q",
-);
+const COUNT: ByLanguage = ByLanguage {
+    name: "search_miss_count",
+    original: include_str!("search_misses/count.sql"),
+    in_locale: include_str!("search_misses/count_in_locale.sql"),
+};
+const PRUNE: ByLanguage = ByLanguage {
+    name: "search_miss_prune",
+    original: include_str!("search_misses/prune.sql"),
+    in_locale: include_str!("search_misses/prune_in_locale.sql"),
+};
+const LIST: ByLanguage = ByLanguage {
+    name: "search_miss_list",
+    original: "SELECT q, dropped_words, count, last_counted_at FROM stanchion_catalog.search_misses
+        ORDER BY count DESC, last_counted_at DESC, q LIMIT $1",
+    in_locale: "SELECT q, dropped_words, count, last_counted_at FROM stanchion_catalog.locale_search_misses WHERE locale = $1
+        ORDER BY count DESC, last_counted_at DESC, q LIMIT $2",
+};
+const DELETE: ByLanguage = ByLanguage {
+    name: "search_miss_delete",
+    original: "DELETE FROM stanchion_catalog.search_misses WHERE q {in texts $1} RETURNING q",
+    in_locale: "DELETE FROM stanchion_catalog.locale_search_misses WHERE locale = $1 AND q {in texts $2} RETURNING q",
+};
 
 /// Number of frequent texts that are kept, and of recent ones.
 const KEPT: i64 = 1_000;
@@ -51,26 +66,35 @@ pub struct MissCount {
 }
 
 impl Catalog {
-    /// Adds to the counts of search texts, and deletes old and rare texts so that at most 2,000 remain.
+    /// Adds to the counts of search texts, and deletes old and rare texts so that at most 2,000 remain in this language.
     pub async fn count_search_misses(
         &self,
+        locale: Option<&LanguageTag>,
         counts: &HashMap<String, MissCount>,
     ) -> Result<(), StoreError> {
-        let count = Query::new("search_miss_count", COUNT).bind(json(counts));
+        let count = COUNT.query(locale).bind(json(counts));
         count.execute(&self.store).await?;
-        let prune = Query::new("search_miss_prune", PRUNE).bind(KEPT);
+        let prune = PRUNE.query(locale).bind(KEPT);
         prune.bind_duration(RETENTION).execute(&self.store).await
     }
 
     /// Lists the most frequent texts.
-    pub async fn search_misses(&self, limit: u32) -> Result<Vec<SearchMiss>, StoreError> {
-        let query = Query::new("search_miss_list", LIST).bind(i64::from(limit));
+    pub async fn search_misses(
+        &self,
+        locale: Option<&LanguageTag>,
+        limit: u32,
+    ) -> Result<Vec<SearchMiss>, StoreError> {
+        let query = LIST.query(locale).bind(i64::from(limit));
         query.read(&self.store, read_miss).await
     }
 
     /// Deletes a text with its count, and returns whether it was stored.
-    pub async fn delete_search_miss(&self, text: &str) -> Result<bool, StoreError> {
-        let query = DELETE.query().bind(texts(&[text]));
+    pub async fn delete_search_miss(
+        &self,
+        locale: Option<&LanguageTag>,
+        text: &str,
+    ) -> Result<bool, StoreError> {
+        let query = DELETE.query(locale).bind(texts(&[text]));
         let deleted = query.write(&self.store, |_| Ok(())).await?;
         Ok(!deleted.is_empty())
     }

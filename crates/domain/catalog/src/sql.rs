@@ -2,12 +2,30 @@
 
 use serde::Serialize;
 use stanchion_store::Statement;
+use stanchion_store::query::Query;
 
-use crate::row;
+use crate::{LanguageTag, row};
 
 /// Creates a statement that can use the [lists of columns](row::placeholders).
 pub(crate) const fn statement(name: &'static str, template: &'static str) -> Statement {
     Statement::new(name, template).with_placeholders(row::placeholders)
+}
+
+/// A statement for data that the original language keeps in one table, and the locales in another.
+pub(crate) struct ByLanguage {
+    pub(crate) name: &'static str,
+    pub(crate) original: &'static str,
+    /// Its first parameter is the locale's tag, and the others are those of `original`.
+    pub(crate) in_locale: &'static str,
+}
+
+impl ByLanguage {
+    pub(crate) fn query(&self, locale: Option<&LanguageTag>) -> Query {
+        match locale {
+            Some(tag) => Query::new(self.name, self.in_locale).bind(tag.to_string()),
+            None => Query::new(self.name, self.original),
+        }
+    }
 }
 
 /// Returns a value as JSON.

@@ -1,15 +1,24 @@
-//! The stored synonyms of the search. They are one document with one version, because every server needs all of them.
+//! The stored synonyms of the search. Those of a language are one document with one version, because every server needs all of them.
 
 use stanchion_store::StoreError;
 use stanchion_store::feed::{self, Change, Kind};
-use stanchion_store::query::{Query, Row};
+use stanchion_store::query::Row;
 
-use crate::sql::json;
-use crate::{Catalog, CatalogError, SYNONYMS_TOPIC};
+use crate::sql::{ByLanguage, json};
+use crate::{Catalog, CatalogError, LanguageTag, SYNONYMS_TOPIC};
 
-const READ: &str = "SELECT version, phrases FROM stanchion_catalog.synonyms WHERE id = 1";
-const SAVE: &str = "INSERT INTO stanchion_catalog.synonyms AS s (id, version, phrases) VALUES (1, 1, $1)
-    ON CONFLICT (id) DO UPDATE SET version = s.version + 1, phrases = excluded.phrases RETURNING version";
+const READ: ByLanguage = ByLanguage {
+    name: "synonyms_read",
+    original: "SELECT version, phrases FROM stanchion_catalog.synonyms WHERE id = 1",
+    in_locale: "SELECT version, phrases FROM stanchion_catalog.locale_synonyms WHERE locale = $1",
+};
+const SAVE: ByLanguage = ByLanguage {
+    name: "synonyms_save",
+    original: "INSERT INTO stanchion_catalog.synonyms AS s (id, version, phrases) VALUES (1, 1, $1)
+        ON CONFLICT (id) DO UPDATE SET version = s.version + 1, phrases = excluded.phrases RETURNING version",
+    in_locale: "INSERT INTO stanchion_catalog.locale_synonyms AS s (locale, version, phrases) VALUES ($1, 1, $2)
+        ON CONFLICT (locale) DO UPDATE SET version = s.version + 1, phrases = excluded.phrases RETURNING version",
+};
 
 /// The synonyms as a merchant has written them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -21,28 +30,32 @@ pub struct StoredSynonyms {
 }
 
 impl Catalog {
-    /// Reads the synonyms.
+    /// Reads the synonyms of a locale, or else of the original language.
     ///
     /// # Errors
     /// [`StoreError::Corrupt`] if they were damaged by hand. Replacing them repairs that.
-    pub async fn synonyms(&self) -> Result<StoredSynonyms, StoreError> {
-        let query = Query::new("synonyms_read", READ);
+    pub async fn synonyms(
+        &self,
+        locale: Option<&LanguageTag>,
+    ) -> Result<StoredSynonyms, StoreError> {
+        let query = READ.query(locale);
         let mut rows = query.read(&self.store, read_synonyms).await?;
         Ok(rows.pop().unwrap_or_default())
     }
 
-    /// Replaces all synonyms, announces that in the change feed, and returns their new version.
+    /// Replaces all synonyms of a language, announces that in the change feed, and returns their new version.
     ///
     /// # Errors
     /// [`CatalogError::SynonymsChanged`] unless they are at `required_version`.
     pub async fn put_synonyms(
         &self,
+        locale: Option<&LanguageTag>,
         groups: &[Vec<String>],
         required_version: Option<i64>,
     ) -> Result<i64, CatalogError> {
         let mut tx = self.store.begin().await?;
         // Writing before comparing locks the row, even if it did not exist.
-        let save = Query::new("synonyms_save", SAVE).bind(json(groups));
+        let save = SAVE.query(locale).bind(json(groups));
         let version: i64 = save.run_in(&mut tx, |row| row.get("version")).await?[0];
         if required_version.is_some_and(|required| required != version - 1) {
             tx.rollback().await?;
@@ -50,7 +63,7 @@ impl Catalog {
         }
         let change = Change {
             topic: SYNONYMS_TOPIC.into(),
-            key: "all".to_owned(),
+            key: locale.map_or("all", LanguageTag::as_str).to_owned(),
             version,
             kind: Kind::Updated,
             state: None,

@@ -15,12 +15,14 @@ problem_sets! {
     ChangeFeedProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::CURSOR_EXPIRED];
     /// Problems of getting a variant.
     VariantProblems = [ProblemKind::NOT_FOUND, ShopProblem::PRODUCT_UNREADABLE];
-    /// Problems of dismissing a missed search.
+    /// Problems of listing or dismissing missed searches.
     SearchMissProblems = [ProblemKind::NOT_FOUND];
+    /// Problems of getting the synonyms.
+    SynonymsProblems = [ProblemKind::NOT_FOUND];
     /// Problems of replacing the synonyms.
     PutSynonymsProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ProblemKind::VALIDATION,
+        ProblemKind::VALIDATION, ProblemKind::NOT_FOUND,
     ];
     /// Problems of counting a view of a product.
     ViewProblems = [ProblemKind::NOT_FOUND];

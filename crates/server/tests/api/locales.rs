@@ -8,6 +8,7 @@ mod random_edits;
 mod search;
 mod settings;
 mod translators;
+mod words;
 
 use reqwest::Method;
 use serde_json::Value;

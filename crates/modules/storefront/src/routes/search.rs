@@ -1,3 +1,4 @@
+mod language;
 pub(super) mod misses;
 mod parameters;
 pub(super) mod synonyms;
@@ -207,7 +208,7 @@ pub(crate) async fn search_products(
     if let Some(text) = shoppers_text
         && !found.is_substitute
     {
-        search.count_miss(&text, &found.results);
+        search.count_miss(found.index.locale.as_ref(), &text, &found.results);
     }
     let page = page(&found, &categories, &filters)?;
     let response = request.respond_uncached(&storefront, json(&page).map_err(to_problem)?);

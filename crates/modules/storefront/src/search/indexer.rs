@@ -551,7 +551,7 @@ impl<'a> Indexer<'a> {
     }
 
     async fn load_synonyms(&self) -> Result<(), Failure> {
-        let synonyms = synonyms::load(self.search.shop.catalog()).await?;
+        let synonyms = synonyms::load(&self.search.shop, self.fallbacks.as_ref()).await?;
         self.write(move |writer| {
             writer.set_synonyms(synonyms);
             Ok(())

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use stanchion_catalog::MissCount;
+use stanchion_catalog::{LanguageTag, MissCount};
 use stanchion_search::Results;
 use stanchion_shop::ShopError;
 
@@ -12,30 +12,34 @@ use super::{Inner, Search};
 
 /// Pause between two saves of the counts.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
-/// Longest pause if there is nothing to save. Each save also deletes expired texts.
-const IDLE_INTERVAL: Duration = Duration::from_hours(1);
-/// Largest number of different texts in one save.
+/// Interval at which even the languages without new misses are saved, which deletes their expired texts.
+const EXPIRY_INTERVAL: Duration = Duration::from_hours(1);
+/// Largest number of different texts of one language in one save.
 const MAX_TEXTS: usize = 200;
 /// Largest number of characters in a text.
 const MAX_LENGTH: usize = 100;
 /// Largest number of digits in a text. One with more could be a phone, card or order number.
 const MAX_DIGITS: usize = 6;
 
-/// The counts since the last save, by text.
+/// Counts by locale and text. `None` is the original language.
+type Counts = HashMap<Option<LanguageTag>, HashMap<String, MissCount>>;
+
+/// The counts since the last save.
 #[derive(Debug, Default)]
-pub(super) struct Misses(Mutex<HashMap<String, MissCount>>);
+pub(super) struct Misses(Mutex<Counts>);
 
 impl Misses {
-    fn lock(&self) -> MutexGuard<'_, HashMap<String, MissCount>> {
+    fn lock(&self) -> MutexGuard<'_, Counts> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn add(&self, text: &str, dropped_words: &[String]) {
+    fn add(&self, locale: Option<&LanguageTag>, text: &str, dropped_words: &[String]) {
         let text = normalize(text);
         if !may_be_stored(&text) {
             return;
         }
-        let mut counts = self.lock();
+        let mut by_locale = self.lock();
+        let counts = by_locale.entry(locale.cloned()).or_default();
         if counts.len() < MAX_TEXTS || counts.contains_key(&text) {
             let miss = counts.entry(text).or_default();
             miss.count += 1;
@@ -46,21 +50,27 @@ impl Misses {
 
 impl Search {
     /// Counts a search if it was a miss. One that is empty only because of its filters is none.
-    pub(crate) fn count_miss(&self, text: &str, results: &Results) {
+    pub(crate) fn count_miss(&self, locale: Option<&LanguageTag>, text: &str, results: &Results) {
         if results.is_text_unmatched {
-            self.0.misses.add(text, &[]);
+            self.0.misses.add(locale, text, &[]);
         } else if !results.dropped.is_empty() {
-            self.0.misses.add(text, &results.dropped);
+            self.0.misses.add(locale, text, &results.dropped);
         }
     }
 
     /// Deletes a text with its count, and returns whether it was listed.
-    pub(crate) async fn delete_miss(&self, text: &str) -> Result<bool, ShopError> {
+    pub(crate) async fn delete_miss(
+        &self,
+        locale: Option<&LanguageTag>,
+        text: &str,
+    ) -> Result<bool, ShopError> {
         let shop = &self.0.shop;
         shop.check_writable()?;
         let text = normalize(text);
-        self.0.misses.lock().remove(&text);
-        Ok(shop.catalog().delete_search_miss(&text).await?)
+        if let Some(counts) = self.0.misses.lock().get_mut(&locale.cloned()) {
+            counts.remove(&text);
+        }
+        Ok(shop.catalog().delete_search_miss(locale, &text).await?)
     }
 }
 
@@ -85,15 +95,29 @@ fn changes_direction(character: char) -> bool {
 /// Saves the counts periodically, forever. Those of a failed save are lost, because repeating it could count them twice.
 pub(super) async fn save(search: Arc<Inner>) {
     let shop = &search.shop;
-    let mut idle = Duration::ZERO;
+    let mut since_expiry = Duration::ZERO;
     loop {
         tokio::time::sleep(SAVE_INTERVAL).await;
-        idle += SAVE_INTERVAL;
-        let counts = std::mem::take(&mut *search.misses.lock());
-        let is_due = !counts.is_empty() || idle >= IDLE_INTERVAL;
-        if is_due && shop.check_writable().is_ok() {
-            idle = Duration::ZERO;
-            if let Err(error) = shop.catalog().count_search_misses(&counts).await {
+        since_expiry += SAVE_INTERVAL;
+        let mut by_locale = std::mem::take(&mut *search.misses.lock());
+        if shop.check_writable().is_err() {
+            continue;
+        }
+        if since_expiry >= EXPIRY_INTERVAL
+            && let Ok(locales) = shop.catalog().locales().await
+        {
+            since_expiry = Duration::ZERO;
+            by_locale.entry(None).or_default();
+            for locale in locales.iter() {
+                by_locale.entry(Some(locale.tag.clone())).or_default();
+            }
+        }
+        for (locale, counts) in by_locale {
+            if let Err(error) = shop
+                .catalog()
+                .count_search_misses(locale.as_ref(), &counts)
+                .await
+            {
                 tracing::warn!(%error, "cannot save the counts of missed searches");
             }
         }
@@ -105,13 +129,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_buffer_still_counts_its_texts() {
+    fn a_full_buffer_still_counts_its_texts_and_other_languages() {
         let misses = Misses::default();
         for number in 0..2 * MAX_TEXTS {
-            misses.add(&format!("text {number}"), &[]);
+            misses.add(None, &format!("text {number}"), &[]);
         }
-        misses.add("text 0", &[]);
-        let counts = misses.lock();
+        misses.add(None, "text 0", &[]);
+        let french = Some("fr".parse().unwrap());
+        misses.add(french.as_ref(), "tente", &[]);
+        let by_locale = misses.lock();
+        assert_eq!(by_locale[&french].len(), 1);
+        let counts = &by_locale[&None];
         assert_eq!((counts.len(), counts["text 0"].count), (MAX_TEXTS, 2));
     }
 }

@@ -4,12 +4,13 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{MAX_LIMIT, SearchMiss};
+use stanchion_catalog::{LanguageTag, MAX_LIMIT, SearchMiss};
 use stanchion_shop::problems::to_problem;
 use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
 
+use super::language::{LanguageQuery, check_locale};
 use crate::Storefront;
 use crate::problems::SearchMissProblems;
 
@@ -25,6 +26,9 @@ pub(crate) struct SearchMissList {
 pub(crate) struct MissQuery {
     /// The search text
     q: String,
+    /// Tag of one of the shop's locales; omit it for the original language
+    #[param(value_type = Option<String>)]
+    locale: Option<LanguageTag>,
 }
 
 impl QueryParameters for MissQuery {}
@@ -33,12 +37,19 @@ impl QueryParameters for MissQuery {}
 ///
 /// Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text is deleted
 /// 30 days after its last miss.
-#[utoipa::path(get, path = "/v1/search/misses", tag = "catalog",
-    responses((status = 200, description = "The most frequent misses", body = SearchMissList)))]
+#[utoipa::path(get, path = "/v1/search/misses", tag = "catalog", params(LanguageQuery),
+    responses((status = 200, description = "The most frequent misses", body = SearchMissList), SearchMissProblems))]
 pub(crate) async fn list_search_misses(
     State(storefront): State<Arc<Storefront>>,
+    Query(query): Query<LanguageQuery>,
 ) -> Result<Json<SearchMissList>, Problem> {
-    let misses = storefront.shop.catalog().search_misses(MAX_LIMIT).await;
+    let locale = query.locale.as_ref();
+    check_locale(&storefront, locale).await?;
+    let misses = storefront
+        .shop
+        .catalog()
+        .search_misses(locale, MAX_LIMIT)
+        .await;
     let items = misses.map_err(to_problem)?;
     Ok(Json(SearchMissList { items }))
 }
@@ -52,7 +63,9 @@ pub(crate) async fn delete_search_miss(
     State(storefront): State<Arc<Storefront>>,
     Query(query): Query<MissQuery>,
 ) -> Result<StatusCode, Problem> {
-    if !storefront.search.delete_miss(&query.q).await? {
+    let locale = query.locale.as_ref();
+    check_locale(&storefront, locale).await?;
+    if !storefront.search.delete_miss(locale, &query.q).await? {
         return Err(ProblemKind::NOT_FOUND.into());
     }
     Ok(StatusCode::NO_CONTENT)

@@ -4,21 +4,20 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::StoredSynonyms;
+use stanchion_catalog::{LanguageTag, StoredSynonyms};
 use stanchion_shop::problems::to_problem;
 use stanchion_web::ResponseShape;
 use stanchion_web::conditional::{required_version, versioned};
 use stanchion_web::describe::OptionalIfMatch;
-use stanchion_web::extract::Strict;
+use stanchion_web::extract::{Query, Strict};
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
+use super::language::{LanguageQuery, check_locale};
 use crate::Storefront;
-use crate::problems::PutSynonymsProblems;
+use crate::problems::{PutSynonymsProblems, SynonymsProblems};
 
-const RESOURCE: &str = "/v1/search/synonyms";
-
-/// All synonyms of the shop.
+/// All synonyms of one language.
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Synonyms {
@@ -29,18 +28,21 @@ pub(crate) struct Synonyms {
 }
 
 /// Get the synonyms
-#[utoipa::path(get, path = "/v1/search/synonyms", tag = "catalog",
+#[utoipa::path(get, path = "/v1/search/synonyms", tag = "catalog", params(LanguageQuery),
     responses((status = 200, description = "All synonyms", body = Synonyms,
-        headers(("ETag" = String, description = "Their version, for `If-Match`")))))]
+        headers(("ETag" = String, description = "Their version, for `If-Match`"))), SynonymsProblems))]
 pub(crate) async fn get_synonyms(
     State(storefront): State<Arc<Storefront>>,
+    Query(query): Query<LanguageQuery>,
 ) -> Result<Response, Problem> {
-    let stored = storefront.shop.catalog().synonyms().await;
+    let locale = query.locale.as_ref();
+    check_locale(&storefront, locale).await?;
+    let stored = storefront.shop.catalog().synonyms(locale).await;
     let StoredSynonyms { version, groups } = stored.map_err(to_problem)?;
     let synonyms = Synonyms { groups };
     Ok(versioned(
         storefront.shop.host(),
-        RESOURCE,
+        &resource(locale),
         Some(version),
         &synonyms,
     ))
@@ -50,7 +52,7 @@ pub(crate) async fn get_synonyms(
 ///
 /// A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to avoid
 /// overwriting someone else's edit.
-#[utoipa::path(put, path = "/v1/search/synonyms", tag = "catalog", params(OptionalIfMatch), request_body = Synonyms,
+#[utoipa::path(put, path = "/v1/search/synonyms", tag = "catalog", params(LanguageQuery, OptionalIfMatch), request_body = Synonyms,
     responses(
         (status = 200, description = "The new synonyms", body = Synonyms,
             headers(("ETag" = String, description = "Their version, for `If-Match`"))),
@@ -58,20 +60,31 @@ pub(crate) async fn get_synonyms(
     ))]
 pub(crate) async fn put_synonyms(
     State(storefront): State<Arc<Storefront>>,
+    Query(query): Query<LanguageQuery>,
     headers: HeaderMap,
     Strict { value: input, .. }: Strict<Synonyms>,
 ) -> Result<Response, Problem> {
-    let required = required_version(storefront.shop.host(), RESOURCE, &headers)?;
+    let locale = query.locale.as_ref();
+    check_locale(&storefront, locale).await?;
+    let required = required_version(storefront.shop.host(), &resource(locale), &headers)?;
     let version = storefront
         .search
-        .put_synonyms(&input.groups, required)
+        .put_synonyms(locale, &input.groups, required)
         .await?;
     Ok(versioned(
         storefront.shop.host(),
-        RESOURCE,
+        &resource(locale),
         Some(version),
         &input,
     ))
+}
+
+/// Names what an `ETag` belongs to, so that one language's does not match another's.
+fn resource(locale: Option<&LanguageTag>) -> String {
+    match locale {
+        Some(tag) => format!("/v1/search/synonyms?locale={tag}"),
+        None => "/v1/search/synonyms".to_owned(),
+    }
 }
 
 /// Every valid body looks like this response. A typo still fails, because the only field is required.
