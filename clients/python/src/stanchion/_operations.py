@@ -179,6 +179,7 @@ class Operations(Transport):
         details: bool | None = None,
         location: str | None = None,
         market: str | None = None,
+        locale: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.OfferList:
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
@@ -194,7 +195,7 @@ class Operations(Transport):
                     "/v1/availability",
                     "safe",
                     "json",
-                    query={"sku": sku, "quantity": quantity, "details": details, "location": location, "market": market},
+                    query={"sku": sku, "quantity": quantity, "details": details, "location": location, "market": market, "locale": locale},
                 ),
                 options,
             ),
@@ -282,21 +283,30 @@ class Operations(Transport):
             ),
         )
 
-    def list_categories(self, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.CategoryList:
+    def list_categories(
+        self, *, details: bool | None = None, locale: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.CategoryList:
         """List categories, sorted by key (`GET /v1/categories`).
 
         Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and
         only active products in `featured`."""
-        return cast("types.CategoryList", self._send(Route("GET", "/v1/categories", "safe", "json", query={"details": details}), options))
+        return cast(
+            "types.CategoryList",
+            self._send(Route("GET", "/v1/categories", "safe", "json", query={"details": details, "locale": locale}), options),
+        )
 
-    def get_category(self, key: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.Category:
+    def get_category(
+        self, key: str, *, details: bool | None = None, locale: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Category:
         """Get a category (`GET /v1/categories/{key}`).
 
         You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront
         should list the categories instead."""
         return cast(
             "types.Category",
-            self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json", query={"details": details}), options),
+            self._send(
+                Route("GET", f"/v1/categories/{segment(key)}", "safe", "json", query={"details": details, "locale": locale}), options
+            ),
         )
 
     def put_category(
@@ -782,6 +792,30 @@ class Operations(Transport):
         changes nothing. If a quota has reset since the check, the request succeeds, but the new period gets no tokens."""
         return cast("None", self._send(Route("POST", f"/v1/limits/{segment(name)}/return", "safe", "json", body=body), options))
 
+    def list_locales(self, **options: Unpack[RequestOptions]) -> types.LocaleList:
+        """List locales (`GET /v1/locales`).
+
+        Everyone gets the public locales, and callers with `catalog:write` also the drafts."""
+        return cast("types.LocaleList", self._send(Route("GET", "/v1/locales", "safe", "json"), options))
+
+    def get_locale(self, tag: str, **options: Unpack[RequestOptions]) -> types.Locale:
+        """Get a locale with its labels (`GET /v1/locales/{tag}`).
+
+        This needs `catalog:write`, because labels can name goods that are not public yet. Pages and search results carry the labels
+        that they use."""
+        return cast("types.Locale", self._send(Route("GET", f"/v1/locales/{segment(tag)}", "safe", "json"), options))
+
+    def put_locale(
+        self, tag: str, body: types.LocaleInput, *, if_match: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Locale:
+        """Create or update a locale (`PUT /v1/locales/{tag}`).
+
+        Changing a locale requires `If-Match`, and cannot be undone. It sends `locale.updated`, and changes no product's version. A
+        locale cannot be deleted; make it a `draft` instead."""
+        return cast(
+            "types.Locale", self._send(Route("PUT", f"/v1/locales/{segment(tag)}", "never", "json", body=body, if_match=if_match), options)
+        )
+
     def list_locations(self, **options: Unpack[RequestOptions]) -> types.LocationList:
         """List locations (`GET /v1/locations`).
 
@@ -1046,7 +1080,13 @@ class Operations(Transport):
         )
 
     def get_product(
-        self, product: str, *, details: bool | None = None, market: str | None = None, **options: Unpack[RequestOptions]
+        self,
+        product: str,
+        *,
+        details: bool | None = None,
+        market: str | None = None,
+        locale: str | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.ProductPage:
         """Get a product (`GET /v1/products/{product}`).
 
@@ -1059,7 +1099,14 @@ class Operations(Transport):
         return cast(
             "types.ProductPage",
             self._send(
-                Route("GET", f"/v1/products/{segment(product)}", "safe", "json", query={"details": details, "market": market}), options
+                Route(
+                    "GET",
+                    f"/v1/products/{segment(product)}",
+                    "safe",
+                    "json",
+                    query={"details": details, "market": market, "locale": locale},
+                ),
+                options,
             ),
         )
 
@@ -1167,7 +1214,13 @@ class Operations(Transport):
         )
 
     def list_related_products(
-        self, product: str, *, limit: int | None = None, market: str | None = None, **options: Unpack[RequestOptions]
+        self,
+        product: str,
+        *,
+        limit: int | None = None,
+        market: str | None = None,
+        locale: str | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.RelatedProducts:
         """List related products (`GET /v1/products/{product}/related`).
 
@@ -1176,7 +1229,14 @@ class Operations(Transport):
         return cast(
             "types.RelatedProducts",
             self._send(
-                Route("GET", f"/v1/products/{segment(product)}/related", "safe", "json", query={"limit": limit, "market": market}), options
+                Route(
+                    "GET",
+                    f"/v1/products/{segment(product)}/related",
+                    "safe",
+                    "json",
+                    query={"limit": limit, "market": market, "locale": locale},
+                ),
+                options,
             ),
         )
 
@@ -1545,6 +1605,7 @@ class Operations(Transport):
         attribute_max: list[str] | Set[str] | None = None,
         rule: str | None = None,
         market: str | None = None,
+        locale: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.SearchPage:
         """Search the catalog (`GET /v1/search`).
@@ -1583,6 +1644,7 @@ class Operations(Transport):
                         "attribute_max": attribute_max,
                         "rule": rule,
                         "market": market,
+                        "locale": locale,
                     },
                 ),
                 options,
@@ -1612,6 +1674,7 @@ class Operations(Transport):
         attribute_max: list[str] | Set[str] | None = None,
         rule: str | None = None,
         market: str | None = None,
+        locale: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> Iterator[types.SearchItem]:
         """Iterate over the items of all pages of `search_products`."""
@@ -1637,6 +1700,7 @@ class Operations(Transport):
                 attribute_max=attribute_max,
                 rule=rule,
                 market=market,
+                locale=locale,
                 **options,
             )
             yield from page["items"]
@@ -1644,30 +1708,37 @@ class Operations(Transport):
                 return
             offset = None
 
-    def list_search_misses(self, **options: Unpack[RequestOptions]) -> types.SearchMissList:
+    def list_search_misses(self, *, locale: str | None = None, **options: Unpack[RequestOptions]) -> types.SearchMissList:
         """List the searches that found nothing or lost a word (`GET /v1/search/misses`).
 
         Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text
         is deleted 30 days after its last miss."""
-        return cast("types.SearchMissList", self._send(Route("GET", "/v1/search/misses", "safe", "json"), options))
+        return cast(
+            "types.SearchMissList", self._send(Route("GET", "/v1/search/misses", "safe", "json", query={"locale": locale}), options)
+        )
 
-    def delete_search_miss(self, *, q: str, **options: Unpack[RequestOptions]) -> None:
+    def delete_search_miss(self, *, q: str, locale: str | None = None, **options: Unpack[RequestOptions]) -> None:
         """Dismiss a missed search (`DELETE /v1/search/misses`).
 
         The text is listed again if another search for it misses."""
-        return cast("None", self._send(Route("DELETE", "/v1/search/misses", "never", "json", query={"q": q}), options))
+        return cast("None", self._send(Route("DELETE", "/v1/search/misses", "never", "json", query={"q": q, "locale": locale}), options))
 
-    def get_synonyms(self, **options: Unpack[RequestOptions]) -> types.Synonyms:
+    def get_synonyms(self, *, locale: str | None = None, **options: Unpack[RequestOptions]) -> types.Synonyms:
         """Get the synonyms (`GET /v1/search/synonyms`)."""
-        return cast("types.Synonyms", self._send(Route("GET", "/v1/search/synonyms", "safe", "json"), options))
+        return cast("types.Synonyms", self._send(Route("GET", "/v1/search/synonyms", "safe", "json", query={"locale": locale}), options))
 
-    def put_synonyms(self, body: types.Synonyms, *, if_match: str | None = None, **options: Unpack[RequestOptions]) -> types.Synonyms:
+    def put_synonyms(
+        self, body: types.Synonyms, *, locale: str | None = None, if_match: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Synonyms:
         """Replace the synonyms (`PUT /v1/search/synonyms`).
 
         A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to
         avoid overwriting someone else's edit."""
         return cast(
-            "types.Synonyms", self._send(Route("PUT", "/v1/search/synonyms", "never", "json", body=body, if_match=if_match), options)
+            "types.Synonyms",
+            self._send(
+                Route("PUT", "/v1/search/synonyms", "never", "json", body=body, query={"locale": locale}, if_match=if_match), options
+            ),
         )
 
     def create_session(self, body: types.SessionInput, **options: Unpack[RequestOptions]) -> types.Session:
@@ -1914,6 +1985,66 @@ class Operations(Transport):
         The value reaches the other servers in the same way as a mitigation. A mitigation that sets the same switch takes precedence
         until it ends."""
         return cast("types.GuardResult", self._send(Route("PUT", f"/v1/switches/{segment(name)}", "never", "json", body=body), options))
+
+    def list_translations(
+        self,
+        *,
+        locale: str,
+        state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
+        type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        format: Literal["json", "csv"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.TranslationPage:
+        """List the texts to translate (`GET /v1/translations`).
+
+        Each row has an original text and its translation in one locale. Archived products are left out. A request reads at most
+        5,000 products, so follow `next_cursor` even if a page is empty.
+
+        With `format=csv`, the response is a file with all rows and an empty column `translation`. If the database fails during the
+        download, the connection is closed."""
+        return cast(
+            "types.TranslationPage",
+            self._send(
+                Route(
+                    "GET",
+                    "/v1/translations",
+                    "safe",
+                    "json",
+                    query={"locale": locale, "state": state, "type": type, "format": format, "limit": limit, "cursor": cursor},
+                ),
+                options,
+            ),
+        )
+
+    def iterate_translations(
+        self,
+        *,
+        locale: str,
+        state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
+        type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        format: Literal["json", "csv"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> Iterator[types.TranslationRow]:
+        """Iterate over the items of all pages of `list_translations`."""
+        while True:
+            page = self.list_translations(locale=locale, state=state, type=type, format=format, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    def save_translations(self, body: bytes | str, **options: Unpack[RequestOptions]) -> types.TranslationReport:
+        """Save translations (`POST /v1/translations`).
+
+        Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or
+        rejected on its own, so check `rejected` in the response. A damaged file is refused as a whole.
+
+        A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved,
+        but remains outdated. Repeating a request is harmless."""
+        return cast("types.TranslationReport", self._send(Route("POST", "/v1/translations", "safe", "json", file=body), options))
 
     def list_variants(
         self,
@@ -2322,6 +2453,7 @@ class AsyncOperations(AsyncTransport):
         details: bool | None = None,
         location: str | None = None,
         market: str | None = None,
+        locale: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.OfferList:
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
@@ -2337,7 +2469,7 @@ class AsyncOperations(AsyncTransport):
                     "/v1/availability",
                     "safe",
                     "json",
-                    query={"sku": sku, "quantity": quantity, "details": details, "location": location, "market": market},
+                    query={"sku": sku, "quantity": quantity, "details": details, "location": location, "market": market, "locale": locale},
                 ),
                 options,
             ),
@@ -2425,23 +2557,30 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
-    async def list_categories(self, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.CategoryList:
+    async def list_categories(
+        self, *, details: bool | None = None, locale: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.CategoryList:
         """List categories, sorted by key (`GET /v1/categories`).
 
         Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and
         only active products in `featured`."""
         return cast(
-            "types.CategoryList", await self._send(Route("GET", "/v1/categories", "safe", "json", query={"details": details}), options)
+            "types.CategoryList",
+            await self._send(Route("GET", "/v1/categories", "safe", "json", query={"details": details, "locale": locale}), options),
         )
 
-    async def get_category(self, key: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.Category:
+    async def get_category(
+        self, key: str, *, details: bool | None = None, locale: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Category:
         """Get a category (`GET /v1/categories/{key}`).
 
         You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront
         should list the categories instead."""
         return cast(
             "types.Category",
-            await self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json", query={"details": details}), options),
+            await self._send(
+                Route("GET", f"/v1/categories/{segment(key)}", "safe", "json", query={"details": details, "locale": locale}), options
+            ),
         )
 
     async def put_category(
@@ -2945,6 +3084,31 @@ class AsyncOperations(AsyncTransport):
         changes nothing. If a quota has reset since the check, the request succeeds, but the new period gets no tokens."""
         return cast("None", await self._send(Route("POST", f"/v1/limits/{segment(name)}/return", "safe", "json", body=body), options))
 
+    async def list_locales(self, **options: Unpack[RequestOptions]) -> types.LocaleList:
+        """List locales (`GET /v1/locales`).
+
+        Everyone gets the public locales, and callers with `catalog:write` also the drafts."""
+        return cast("types.LocaleList", await self._send(Route("GET", "/v1/locales", "safe", "json"), options))
+
+    async def get_locale(self, tag: str, **options: Unpack[RequestOptions]) -> types.Locale:
+        """Get a locale with its labels (`GET /v1/locales/{tag}`).
+
+        This needs `catalog:write`, because labels can name goods that are not public yet. Pages and search results carry the labels
+        that they use."""
+        return cast("types.Locale", await self._send(Route("GET", f"/v1/locales/{segment(tag)}", "safe", "json"), options))
+
+    async def put_locale(
+        self, tag: str, body: types.LocaleInput, *, if_match: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Locale:
+        """Create or update a locale (`PUT /v1/locales/{tag}`).
+
+        Changing a locale requires `If-Match`, and cannot be undone. It sends `locale.updated`, and changes no product's version. A
+        locale cannot be deleted; make it a `draft` instead."""
+        return cast(
+            "types.Locale",
+            await self._send(Route("PUT", f"/v1/locales/{segment(tag)}", "never", "json", body=body, if_match=if_match), options),
+        )
+
     async def list_locations(self, **options: Unpack[RequestOptions]) -> types.LocationList:
         """List locations (`GET /v1/locations`).
 
@@ -3220,7 +3384,13 @@ class AsyncOperations(AsyncTransport):
         )
 
     async def get_product(
-        self, product: str, *, details: bool | None = None, market: str | None = None, **options: Unpack[RequestOptions]
+        self,
+        product: str,
+        *,
+        details: bool | None = None,
+        market: str | None = None,
+        locale: str | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.ProductPage:
         """Get a product (`GET /v1/products/{product}`).
 
@@ -3233,7 +3403,14 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.ProductPage",
             await self._send(
-                Route("GET", f"/v1/products/{segment(product)}", "safe", "json", query={"details": details, "market": market}), options
+                Route(
+                    "GET",
+                    f"/v1/products/{segment(product)}",
+                    "safe",
+                    "json",
+                    query={"details": details, "market": market, "locale": locale},
+                ),
+                options,
             ),
         )
 
@@ -3346,7 +3523,13 @@ class AsyncOperations(AsyncTransport):
         )
 
     async def list_related_products(
-        self, product: str, *, limit: int | None = None, market: str | None = None, **options: Unpack[RequestOptions]
+        self,
+        product: str,
+        *,
+        limit: int | None = None,
+        market: str | None = None,
+        locale: str | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.RelatedProducts:
         """List related products (`GET /v1/products/{product}/related`).
 
@@ -3355,7 +3538,14 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.RelatedProducts",
             await self._send(
-                Route("GET", f"/v1/products/{segment(product)}/related", "safe", "json", query={"limit": limit, "market": market}), options
+                Route(
+                    "GET",
+                    f"/v1/products/{segment(product)}/related",
+                    "safe",
+                    "json",
+                    query={"limit": limit, "market": market, "locale": locale},
+                ),
+                options,
             ),
         )
 
@@ -3729,6 +3919,7 @@ class AsyncOperations(AsyncTransport):
         attribute_max: list[str] | Set[str] | None = None,
         rule: str | None = None,
         market: str | None = None,
+        locale: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.SearchPage:
         """Search the catalog (`GET /v1/search`).
@@ -3767,6 +3958,7 @@ class AsyncOperations(AsyncTransport):
                         "attribute_max": attribute_max,
                         "rule": rule,
                         "market": market,
+                        "locale": locale,
                     },
                 ),
                 options,
@@ -3796,6 +3988,7 @@ class AsyncOperations(AsyncTransport):
         attribute_max: list[str] | Set[str] | None = None,
         rule: str | None = None,
         market: str | None = None,
+        locale: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> AsyncIterator[types.SearchItem]:
         """Iterate over the items of all pages of `search_products`."""
@@ -3821,6 +4014,7 @@ class AsyncOperations(AsyncTransport):
                 attribute_max=attribute_max,
                 rule=rule,
                 market=market,
+                locale=locale,
                 **options,
             )
             for item in page["items"]:
@@ -3829,30 +4023,41 @@ class AsyncOperations(AsyncTransport):
                 return
             offset = None
 
-    async def list_search_misses(self, **options: Unpack[RequestOptions]) -> types.SearchMissList:
+    async def list_search_misses(self, *, locale: str | None = None, **options: Unpack[RequestOptions]) -> types.SearchMissList:
         """List the searches that found nothing or lost a word (`GET /v1/search/misses`).
 
         Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text
         is deleted 30 days after its last miss."""
-        return cast("types.SearchMissList", await self._send(Route("GET", "/v1/search/misses", "safe", "json"), options))
+        return cast(
+            "types.SearchMissList", await self._send(Route("GET", "/v1/search/misses", "safe", "json", query={"locale": locale}), options)
+        )
 
-    async def delete_search_miss(self, *, q: str, **options: Unpack[RequestOptions]) -> None:
+    async def delete_search_miss(self, *, q: str, locale: str | None = None, **options: Unpack[RequestOptions]) -> None:
         """Dismiss a missed search (`DELETE /v1/search/misses`).
 
         The text is listed again if another search for it misses."""
-        return cast("None", await self._send(Route("DELETE", "/v1/search/misses", "never", "json", query={"q": q}), options))
+        return cast(
+            "None", await self._send(Route("DELETE", "/v1/search/misses", "never", "json", query={"q": q, "locale": locale}), options)
+        )
 
-    async def get_synonyms(self, **options: Unpack[RequestOptions]) -> types.Synonyms:
+    async def get_synonyms(self, *, locale: str | None = None, **options: Unpack[RequestOptions]) -> types.Synonyms:
         """Get the synonyms (`GET /v1/search/synonyms`)."""
-        return cast("types.Synonyms", await self._send(Route("GET", "/v1/search/synonyms", "safe", "json"), options))
+        return cast(
+            "types.Synonyms", await self._send(Route("GET", "/v1/search/synonyms", "safe", "json", query={"locale": locale}), options)
+        )
 
-    async def put_synonyms(self, body: types.Synonyms, *, if_match: str | None = None, **options: Unpack[RequestOptions]) -> types.Synonyms:
+    async def put_synonyms(
+        self, body: types.Synonyms, *, locale: str | None = None, if_match: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Synonyms:
         """Replace the synonyms (`PUT /v1/search/synonyms`).
 
         A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to
         avoid overwriting someone else's edit."""
         return cast(
-            "types.Synonyms", await self._send(Route("PUT", "/v1/search/synonyms", "never", "json", body=body, if_match=if_match), options)
+            "types.Synonyms",
+            await self._send(
+                Route("PUT", "/v1/search/synonyms", "never", "json", body=body, query={"locale": locale}, if_match=if_match), options
+            ),
         )
 
     async def create_session(self, body: types.SessionInput, **options: Unpack[RequestOptions]) -> types.Session:
@@ -4106,6 +4311,67 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.GuardResult", await self._send(Route("PUT", f"/v1/switches/{segment(name)}", "never", "json", body=body), options)
         )
+
+    async def list_translations(
+        self,
+        *,
+        locale: str,
+        state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
+        type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        format: Literal["json", "csv"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.TranslationPage:
+        """List the texts to translate (`GET /v1/translations`).
+
+        Each row has an original text and its translation in one locale. Archived products are left out. A request reads at most
+        5,000 products, so follow `next_cursor` even if a page is empty.
+
+        With `format=csv`, the response is a file with all rows and an empty column `translation`. If the database fails during the
+        download, the connection is closed."""
+        return cast(
+            "types.TranslationPage",
+            await self._send(
+                Route(
+                    "GET",
+                    "/v1/translations",
+                    "safe",
+                    "json",
+                    query={"locale": locale, "state": state, "type": type, "format": format, "limit": limit, "cursor": cursor},
+                ),
+                options,
+            ),
+        )
+
+    async def iterate_translations(
+        self,
+        *,
+        locale: str,
+        state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
+        type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        format: Literal["json", "csv"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> AsyncIterator[types.TranslationRow]:
+        """Iterate over the items of all pages of `list_translations`."""
+        while True:
+            page = await self.list_translations(locale=locale, state=state, type=type, format=format, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    async def save_translations(self, body: bytes | str, **options: Unpack[RequestOptions]) -> types.TranslationReport:
+        """Save translations (`POST /v1/translations`).
+
+        Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or
+        rejected on its own, so check `rejected` in the response. A damaged file is refused as a whole.
+
+        A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved,
+        but remains outdated. Repeating a request is harmless."""
+        return cast("types.TranslationReport", await self._send(Route("POST", "/v1/translations", "safe", "json", file=body), options))
 
     async def list_variants(
         self,

@@ -865,6 +865,7 @@ EventType: TypeAlias = Literal[
     "category.updated",
     "category.deleted",
     "market.updated",
+    "locale.updated",
     "stock.available",
     "stock.low",
     "stock.backorder",
@@ -950,6 +951,10 @@ class FacetValue(TypedDict):
     value: str
     """
     Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`, it is the most common one.
+    """
+    label: NotRequired[str]
+    """
+    Translation of the value or of a category's name, if the requested `locale` has one.
     """
     name: NotRequired[str | None]
     """
@@ -1083,7 +1088,7 @@ class FieldChange(TypedDict):
     A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
     `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
     description and attributes have the prefix `variant/`, and its fields in a market `markets/KEY/`. A variant whose new `sku` is
-    `null` would be removed.
+    `null` would be removed. Translated texts and their `outdated` have the prefix `translations/TAG/`.
     """
     old: Any
     """
@@ -1103,8 +1108,9 @@ class FieldDiff(TypedDict):
 
     field: str
     """
-    Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `images`, or `variant` for an added or
-    removed variant.
+    Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `translations.TAG.FIELD`, `images`, or
+    `variant` for an added or removed variant. A translation's value has its `text`, a description's `html`, and a hash of the
+    `original`.
     """
     variant_id: NotRequired[str]
     """
@@ -1694,6 +1700,24 @@ class KeyPage(TypedDict):
     """
 
 
+class LabelGroup(TypedDict):
+    """
+    The translations of one option or attribute.
+    """
+
+    label: NotRequired[str]
+    """
+    Translation of its name.
+    """
+    values: NotRequired[dict[str, str]]
+    """
+    Translations of its values.
+    """
+
+
+LabelGroupInputValues: TypeAlias = dict[str, str | None]
+
+
 class LastError(TypedDict):
     """
     An error with its time.
@@ -1779,6 +1803,12 @@ class Line(TypedDict):
     """
     Number of units.
     """
+
+
+LocaleStatus: TypeAlias = Literal["draft", "public"]
+"""
+Who gets the texts of a locale.
+"""
 
 
 class Location(TypedDict):
@@ -2315,6 +2345,11 @@ class ProductSummary(TypedDict):
     """
     Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved.
     """
+    locale: NotRequired[str]
+    """
+    With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
+    reject this field.
+    """
     categories: list[str]
     """
     Keys of its categories. The first one is the main category.
@@ -2326,6 +2361,11 @@ class ProductSummary(TypedDict):
     attributes: Attributes
     """
     Further properties by name.
+    """
+    labels: NotRequired[dict[str, LabelGroup]]
+    """
+    With the parameter `locale`: translations of the options and attributes in this response, by their names. Show the original of
+    anything that is missing here.
     """
     private_attributes: NotRequired[Attributes]
     """
@@ -3085,13 +3125,46 @@ class SwitchList(TypedDict):
 
 class Synonyms(TypedDict):
     """
-    All synonyms of the shop.
+    All synonyms of one language.
     """
 
     groups: list[list[str]]
     """
     Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most 50 characters. Groups that share a phrase
     can have 20 phrases together.
+    """
+
+
+TextField: TypeAlias = Literal["name", "description", "seo_title", "seo_description"]
+"""
+A text that can be translated.
+"""
+
+
+class Texts(TypedDict):
+    """
+    The texts in one locale. Each has the limits of its original.
+    """
+
+    name: NotRequired[str | None]
+    """
+    Name.
+    """
+    description: NotRequired[str | None]
+    """
+    Description as plain text.
+    """
+    description_html: NotRequired[str | None]
+    """
+    Formatted description of a product. It always comes with `description`.
+    """
+    seo_title: NotRequired[str | None]
+    """
+    Title for search engines.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Summary for search engines.
     """
 
 
@@ -3105,6 +3178,7 @@ Topic: TypeAlias = Literal[
     "shortage",
     "quantity",
     "market",
+    "locale",
 ]
 """
 Kind of the changed resource.
@@ -3121,6 +3195,112 @@ TransferInput = TypedDict(
         "occurred_at": NotRequired[str | None],
     },
 )
+
+
+class Translation(Texts):
+    """
+    The texts of a product or a category in one locale.
+    """
+
+    outdated: list[TextField]
+    """
+    The texts whose original has changed since they were written or confirmed. Shoppers still get them.
+    """
+
+
+class TranslationInput(TypedDict):
+    """
+    A listed row with its new translation. The row's other fields are ignored.
+    """
+
+    type: str
+    """
+    `type` of the row.
+    """
+    id: str
+    """
+    `id` of the row.
+    """
+    field: str
+    """
+    `field` of the row.
+    """
+    locale: str
+    """
+    `locale` of the row.
+    """
+    translation: str
+    """
+    The new text. If it equals `current`, it confirms an outdated translation. If it is empty, the row is skipped.
+    """
+    version: str
+    """
+    `version` of the row.
+    """
+
+
+class TranslationPatch(TypedDict):
+    """
+    Texts in one locale, with the limits of their originals. `null` removes one.
+    """
+
+    name: NotRequired[str | None]
+    """
+    Name.
+    """
+    description: NotRequired[str | None]
+    """
+    Description as plain text. Changing only this field removes `description_html`.
+    """
+    description_html: NotRequired[str | None]
+    """
+    Formatted description of a product, which is sanitized. Changing only this field replaces `description`.
+    """
+    seo_title: NotRequired[str | None]
+    """
+    Title for search engines.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Summary for search engines.
+    """
+    confirm: NotRequired[list[TextField] | None]
+    """
+    Outdated texts that are still right for the current original.
+    """
+    outdated: NotRequired[list[TextField] | None]
+    """
+    Ignored, so that you can send a response back. Only an import uses it, for the texts that it adds.
+    """
+
+
+TranslationRejectionReason: TypeAlias = Literal["changed", "not_found", "invalid", "busy"]
+"""
+Why a translation was not saved.
+"""
+
+
+TranslationState: TypeAlias = Literal["missing", "outdated", "current"]
+"""
+Whether a text needs a translator.
+"""
+
+
+TranslationType: TypeAlias = Literal["category", "product", "label"]
+"""
+What a text belongs to.
+"""
+
+
+class TranslationsInput(TypedDict):
+    """
+    Translations to save.
+    """
+
+    items: list[TranslationInput]
+    """
+    Listed rows, each with a `translation`.
+    """
 
 
 UnfulfillmentInputLines: TypeAlias = list[Line]
@@ -3266,6 +3446,17 @@ class CategoryWebhookEventData(TypedDict):
 
 
 class MarketWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+
+
+class LocaleWebhookEventData(TypedDict):
     key: str
     """
     Id, SKU or name of the resource.
@@ -3430,6 +3621,23 @@ class MarketWebhookEvent(TypedDict):
     data: MarketWebhookEventData
 
 
+class LocaleWebhookEvent(TypedDict):
+    type: Literal["locale.updated"]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: LocaleWebhookEventData
+
+
 class StockWebhookEvent(TypedDict):
     type: Literal["stock.available", "stock.low", "stock.backorder", "stock.out", "stock.short"]
     specversion: str
@@ -3542,6 +3750,7 @@ WebhookEvent: TypeAlias = (
     | ProductWebhookEvent
     | CategoryWebhookEvent
     | MarketWebhookEvent
+    | LocaleWebhookEvent
     | StockWebhookEvent
     | QuantityWebhookEvent
     | ImageWebhookEvent
@@ -3562,6 +3771,7 @@ EventPattern: TypeAlias = Literal[
     "category.updated",
     "category.deleted",
     "market.updated",
+    "locale.updated",
     "stock.available",
     "stock.low",
     "stock.backorder",
@@ -3581,6 +3791,7 @@ EventPattern: TypeAlias = Literal[
     "product.*",
     "category.*",
     "market.*",
+    "locale.*",
     "stock.*",
     "quantity.*",
     "image.*",
@@ -3766,6 +3977,23 @@ class MarketFeedChange(TypedDict):
     kind: ChangeKind
 
 
+class LocaleFeedChange(TypedDict):
+    topic: Literal["locale"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+
+
 class ActiveMitigation(GuardChange):
     """
     A mitigation in effect.
@@ -3888,6 +4116,7 @@ Change: TypeAlias = (
     | ShortageFeedChange
     | QuantityFeedChange
     | MarketFeedChange
+    | LocaleFeedChange
 )
 """
 Change of a resource.
@@ -4181,6 +4410,10 @@ class Facet(TypedDict):
     name: str
     """
     Name of the attribute or option, or `category`.
+    """
+    label: NotRequired[str]
+    """
+    Translation of the name, if the requested `locale` has one.
     """
     values: list[FacetValue]
     """
@@ -4586,6 +4819,21 @@ class KeyInput(TypedDict):
     """
 
 
+class LabelGroupInput(TypedDict):
+    """
+    Changes the translations of one option or attribute. Each has 1 to 1,000 characters, and `null` removes it.
+    """
+
+    label: NotRequired[str | None]
+    """
+    Translation of its name.
+    """
+    values: NotRequired[LabelGroupInputValues]
+    """
+    Translations of its values, which are matched in any case.
+    """
+
+
 class LimitBucket(TypedDict):
     """
     State of the bucket of one key.
@@ -4635,6 +4883,59 @@ class LimitOverride(TypedDict):
     burst: int
     """
     Size of the bucket in tokens.
+    """
+
+
+class Locale(TypedDict):
+    """
+    A language into which the shop is translated.
+    """
+
+    tag: str
+    """
+    Language tag, and the value of the parameter `locale`.
+    """
+    status: LocaleStatus
+    """
+    Who gets its texts.
+    """
+    labels: dict[str, LabelGroup]
+    """
+    Translations of options and attributes, by their names.
+    """
+    version: int
+    """
+    Version: 1 for a new locale. It rises with every change.
+    """
+
+
+class LocaleItem(TypedDict):
+    """
+    A locale without its labels. Callers without `catalog:write` get only `tag`.
+    """
+
+    tag: str
+    """
+    Language tag, and the value of the parameter `locale`.
+    """
+    status: NotRequired[LocaleStatus]
+    """
+    Who gets its texts.
+    """
+    version: NotRequired[int]
+    """
+    Its version.
+    """
+
+
+class LocaleList(TypedDict):
+    """
+    The locales that the caller can see. The original language is not one of them.
+    """
+
+    items: list[LocaleItem]
+    """
+    At most 32 locales, ordered by tag.
     """
 
 
@@ -5007,6 +5308,10 @@ class ProductDetails(ProductSummary):
     seo_description: NotRequired[str | None]
     """
     Summary for search engines.
+    """
+    translations: NotRequired[dict[str, Translation]]
+    """
+    Translated texts by the tag of their locale. Only callers with `catalog:write` get them, with `details=true` or in an export.
     """
     images: list[Image]
     """
@@ -5541,6 +5846,99 @@ class Suggestion(TypedDict):
     """
 
 
+class TranslationRejection(TypedDict):
+    """
+    A row that was not saved.
+    """
+
+    row: int
+    """
+    Its number in a CSV file, where the header is row 1, or its index in `items`.
+    """
+    reason: TranslationRejectionReason
+    """
+    The reason.
+    """
+    message: str
+    """
+    The reason and the next step, for a person.
+    """
+
+
+class TranslationReport(TypedDict):
+    """
+    The result of an upload. Rows with an empty `translation` are not counted.
+    """
+
+    saved: int
+    """
+    Number of translations that were changed or confirmed.
+    """
+    unchanged: int
+    """
+    Number of translations that were already stored.
+    """
+    rejected: int
+    """
+    Number of rows that were not saved.
+    """
+    rejections: list[TranslationRejection]
+    """
+    The first 1,000 of those rows.
+    """
+    action_id: str | None
+    """
+    The action to undo; `null` if no product or category has changed. Labels have no undo.
+    """
+    versions: NotRequired[list[str | None]]
+    """
+    For JSON: the `version` with which you can save each item again; `null` if it was rejected or empty.
+    """
+
+
+class TranslationRow(TypedDict):
+    """
+    One text with its translation.
+    """
+
+    type: TranslationType
+    """
+    What the text belongs to.
+    """
+    id: str
+    """
+    A product's id or a category's key. For a label, it is a name such as `Color`, or a name and a value such as `Color:Red`.
+    """
+    field: str
+    """
+    `name`, `description`, `description_html`, `seo_title`, `seo_description` or `label`.
+    """
+    locale: str
+    """
+    Tag of the locale.
+    """
+    original: str
+    """
+    The text to translate.
+    """
+    current: str | None
+    """
+    The stored translation; `null` if it is missing.
+    """
+    state: TranslationState
+    """
+    Whether the text needs a translator.
+    """
+    version: str
+    """
+    Identifies `original` and `current`. Send it back with the translation.
+    """
+    title: str
+    """
+    Original name of the product, category, option or attribute.
+    """
+
+
 class UnfulfillmentInput(TypedDict):
     """
     Units that were marked as shipped by mistake.
@@ -5583,6 +5981,11 @@ class Variant(TypedDict):
     market: NotRequired[str]
     """
     Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved.
+    """
+    locale: NotRequired[str]
+    """
+    With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
+    reject this field.
     """
     sku: str
     """
@@ -6038,6 +6441,14 @@ class Category(TypedDict):
     """
     Time of creation.
     """
+    locale: NotRequired[str]
+    """
+    With `locale`: the best locale that the shop has, or `und` for the originals. Writes reject this field, because such a view must not be saved.
+    """
+    translations: NotRequired[dict[str, Translation]]
+    """
+    Translated texts by the tag of their locale. Only with `details=true`.
+    """
 
 
 class CategoryInput(TypedDict):
@@ -6083,6 +6494,10 @@ class CategoryInput(TypedDict):
     Ids of up to 500 products that a listing shows first, in this order.
     """
     rule: NotRequired[CategoryRule | None]
+    translations: NotRequired[dict[str, Any] | None]
+    """
+    Translated texts by the tag of their locale; `null` removes a locale's texts. The other locales stay, even in a `PUT`.
+    """
 
 
 class CategoryList(TypedDict):
@@ -6438,6 +6853,9 @@ class JobsInput(TypedDict):
     """
 
 
+LabelGroupChange: TypeAlias = LabelGroupInput | None
+
+
 class Limit(TypedDict):
     """
     Rate limit.
@@ -6561,6 +6979,9 @@ class LimitList(TypedDict):
     """
 
 
+LocaleInputLabels: TypeAlias = dict[str, LabelGroupChange]
+
+
 class Offer(TypedDict):
     """
     Price and availability of a variant.
@@ -6578,6 +6999,14 @@ class Offer(TypedDict):
     options: dict[str, str]
     """
     The variant's value for each option.
+    """
+    locale: NotRequired[str]
+    """
+    With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals.
+    """
+    labels: NotRequired[dict[str, LabelGroup]]
+    """
+    With the parameter `locale`: translations of `options`, by their names.
     """
     price: Price
     lowest_prior_price: NotRequired[Money]
@@ -6788,6 +7217,21 @@ class StoredWebhook(TypedDict):
     """
 
 
+class TranslationPage(TypedDict):
+    """
+    Page of texts to translate.
+    """
+
+    items: list[TranslationRow]
+    """
+    The texts of categories, then those of products, and then labels.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    Value of `cursor` for the next page; `null` on the last page. Even an empty page can have a successor.
+    """
+
+
 class VariantInput(TypedDict):
     """
     The fields of one thing that a shopper can buy.
@@ -6950,6 +7394,27 @@ class ListedProduct(ProductItem):
     """
 
 
+class LocaleInput(TypedDict):
+    """
+    The writable fields of a locale. Fields and labels that you omit keep their values.
+    """
+
+    status: NotRequired[LocaleStatus | None]
+    labels: NotRequired[LocaleInputLabels]
+    """
+    The labels to change, by the name of their option or attribute in any case. `null` removes all labels of a name. A locale can have
+    20,000 labels with 4 MiB in all.
+    """
+    tag: NotRequired[str | None]
+    """
+    Must be the tag in the path, if it is sent.
+    """
+    version: NotRequired[int | None]
+    """
+    Ignored, so that you can send back the response to a `GET`. The precondition is `If-Match`.
+    """
+
+
 class ProductInput(TypedDict):
     """
     A new product with its variants.
@@ -7009,6 +7474,10 @@ class ProductInput(TypedDict):
     variants: NotRequired[list[VariantInput] | None]
     """
     The variants. Leave it out to state the fields of a single variant, such as `sku` and `regular_price`, at the top level.
+    """
+    translations: NotRequired[dict[str, Any] | None]
+    """
+    Translated texts by the tag of their locale; `null` removes a locale's texts. The other locales stay, even in a `PUT`.
     """
     sku: NotRequired[str]
     """
@@ -7137,6 +7606,10 @@ class ProductPatch(TypedDict):
     remove_variants: NotRequired[list[str] | None]
     """
     Ids of variants to delete. Their stock is written off. At least one variant must remain.
+    """
+    translations: NotRequired[dict[str, Any] | None]
+    """
+    Translated texts by the tag of their locale; `null` removes a locale's texts. The other locales stay, even in a `PUT`.
     """
     sku: NotRequired[str]
     """

@@ -170,7 +170,7 @@ export class Operations extends Transport {
         path: `/v1/availability`,
         retry: "safe",
         returns: "json",
-        options: ["sku", "quantity", "details", "location", "market"],
+        options: ["sku", "quantity", "details", "location", "market", "locale"],
       },
       options,
     );
@@ -244,7 +244,7 @@ export class Operations extends Transport {
    * active products in `featured`.
    */
   listCategories(options?: RequestOptions & Query<"list_categories">): Promise<schema.CategoryList> {
-    return this.send({ method: "GET", path: `/v1/categories`, retry: "safe", returns: "json", options: ["details"] }, options);
+    return this.send({ method: "GET", path: `/v1/categories`, retry: "safe", returns: "json", options: ["details", "locale"] }, options);
   }
 
   /**
@@ -255,7 +255,7 @@ export class Operations extends Transport {
    */
   getCategory(key: string, options?: RequestOptions & Query<"get_category">): Promise<schema.Category> {
     return this.send(
-      { method: "GET", path: `/v1/categories/${segment(key)}`, retry: "safe", returns: "json", options: ["details"] },
+      { method: "GET", path: `/v1/categories/${segment(key)}`, retry: "safe", returns: "json", options: ["details", "locale"] },
       options,
     );
   }
@@ -746,6 +746,38 @@ export class Operations extends Transport {
   }
 
   /**
+   * List locales (`GET /v1/locales`).
+   *
+   * Everyone gets the public locales, and callers with `catalog:write` also the drafts.
+   */
+  listLocales(options?: RequestOptions): Promise<schema.LocaleList> {
+    return this.send({ method: "GET", path: `/v1/locales`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Get a locale with its labels (`GET /v1/locales/{tag}`).
+   *
+   * This needs `catalog:write`, because labels can name goods that are not public yet. Pages and search results carry the labels that
+   * they use.
+   */
+  getLocale(tag: string, options?: RequestOptions): Promise<schema.Locale> {
+    return this.send({ method: "GET", path: `/v1/locales/${segment(tag)}`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Create or update a locale (`PUT /v1/locales/{tag}`).
+   *
+   * Changing a locale requires `If-Match`, and cannot be undone. It sends `locale.updated`, and changes no product's version. A locale
+   * cannot be deleted; make it a `draft` instead.
+   */
+  putLocale(tag: string, body: schema.LocaleInput, options?: RequestOptions & Partial<Conditional>): Promise<schema.Locale> {
+    return this.send(
+      { method: "PUT", path: `/v1/locales/${segment(tag)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
+      options,
+    );
+  }
+
+  /**
    * List locations (`GET /v1/locations`).
    *
    * The location `default` always exists.
@@ -1001,7 +1033,7 @@ export class Operations extends Transport {
    */
   getProduct(product: string, options?: RequestOptions & Query<"get_product">): Promise<schema.ProductPage> {
     return this.send(
-      { method: "GET", path: `/v1/products/${segment(product)}`, retry: "safe", returns: "json", options: ["details", "market"] },
+      { method: "GET", path: `/v1/products/${segment(product)}`, retry: "safe", returns: "json", options: ["details", "market", "locale"] },
       options,
     );
   }
@@ -1108,7 +1140,13 @@ export class Operations extends Transport {
    */
   listRelatedProducts(product: string, options?: RequestOptions & Query<"list_related_products">): Promise<schema.RelatedProducts> {
     return this.send(
-      { method: "GET", path: `/v1/products/${segment(product)}/related`, retry: "safe", returns: "json", options: ["limit", "market"] },
+      {
+        method: "GET",
+        path: `/v1/products/${segment(product)}/related`,
+        retry: "safe",
+        returns: "json",
+        options: ["limit", "market", "locale"],
+      },
       options,
     );
   }
@@ -1425,6 +1463,7 @@ export class Operations extends Transport {
           "attribute_max",
           "rule",
           "market",
+          "locale",
         ],
       },
       options,
@@ -1442,8 +1481,8 @@ export class Operations extends Transport {
    * Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text is
    * deleted 30 days after its last miss.
    */
-  listSearchMisses(options?: RequestOptions): Promise<schema.SearchMissList> {
-    return this.send({ method: "GET", path: `/v1/search/misses`, retry: "safe", returns: "json" }, options);
+  listSearchMisses(options?: RequestOptions & Query<"list_search_misses">): Promise<schema.SearchMissList> {
+    return this.send({ method: "GET", path: `/v1/search/misses`, retry: "safe", returns: "json", options: ["locale"] }, options);
   }
 
   /**
@@ -1452,14 +1491,14 @@ export class Operations extends Transport {
    * The text is listed again if another search for it misses.
    */
   deleteSearchMiss(options: RequestOptions & Query<"delete_search_miss">): Promise<void> {
-    return this.send({ method: "DELETE", path: `/v1/search/misses`, retry: "never", returns: "json", options: ["q"] }, options);
+    return this.send({ method: "DELETE", path: `/v1/search/misses`, retry: "never", returns: "json", options: ["q", "locale"] }, options);
   }
 
   /**
    * Get the synonyms (`GET /v1/search/synonyms`).
    */
-  getSynonyms(options?: RequestOptions): Promise<schema.Synonyms> {
-    return this.send({ method: "GET", path: `/v1/search/synonyms`, retry: "safe", returns: "json" }, options);
+  getSynonyms(options?: RequestOptions & Query<"get_synonyms">): Promise<schema.Synonyms> {
+    return this.send({ method: "GET", path: `/v1/search/synonyms`, retry: "safe", returns: "json", options: ["locale"] }, options);
   }
 
   /**
@@ -1468,8 +1507,11 @@ export class Operations extends Transport {
    * A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to avoid
    * overwriting someone else's edit.
    */
-  putSynonyms(body: schema.Synonyms, options?: RequestOptions & Partial<Conditional>): Promise<schema.Synonyms> {
-    return this.send({ method: "PUT", path: `/v1/search/synonyms`, retry: "never", returns: "json", body, options: ["ifMatch"] }, options);
+  putSynonyms(body: schema.Synonyms, options?: RequestOptions & Query<"put_synonyms"> & Partial<Conditional>): Promise<schema.Synonyms> {
+    return this.send(
+      { method: "PUT", path: `/v1/search/synonyms`, retry: "never", returns: "json", body, options: ["locale", "ifMatch"] },
+      options,
+    );
   }
 
   /**
@@ -1677,6 +1719,46 @@ export class Operations extends Transport {
    */
   putSwitch(name: string, body: schema.SwitchInput, options?: RequestOptions): Promise<schema.GuardResult> {
     return this.send({ method: "PUT", path: `/v1/switches/${segment(name)}`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * List the texts to translate (`GET /v1/translations`).
+   *
+   * Each row has an original text and its translation in one locale. Archived products are left out. A request reads at most 5,000
+   * products, so follow `next_cursor` even if a page is empty.
+   *
+   * With `format=csv`, the response is a file with all rows and an empty column `translation`. If the database fails during the
+   * download, the connection is closed.
+   */
+  listTranslations(options: RequestOptions & Query<"list_translations">): Promise<schema.TranslationPage> {
+    return this.send(
+      {
+        method: "GET",
+        path: `/v1/translations`,
+        retry: "safe",
+        returns: "json",
+        options: ["locale", "state", "type", "format", "limit", "cursor"],
+      },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listTranslations}. */
+  iterateTranslations(options: RequestOptions & Query<"list_translations">): AsyncGenerator<schema.TranslationRow, void> {
+    return paginate((next) => this.listTranslations({ ...options, ...next }));
+  }
+
+  /**
+   * Save translations (`POST /v1/translations`).
+   *
+   * Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or
+   * rejected on its own, so check `rejected` in the response. A damaged file is refused as a whole.
+   *
+   * A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved, but
+   * remains outdated. Repeating a request is harmless.
+   */
+  saveTranslations(body: FileBody, options?: RequestOptions): Promise<schema.TranslationReport> {
+    return this.send({ method: "POST", path: `/v1/translations`, retry: "safe", returns: "json", file: body }, options);
   }
 
   /**

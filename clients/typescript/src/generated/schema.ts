@@ -1075,6 +1075,51 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/locales": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List locales
+         * @description Everyone gets the public locales, and callers with `catalog:write` also the drafts.
+         */
+        get: operations["list_locales"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/locales/{tag}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get a locale with its labels
+         * @description This needs `catalog:write`, because labels can name goods that are not public yet. Pages and search results carry the labels that they use.
+         */
+        get: operations["get_locale"];
+        /**
+         * Create or update a locale
+         * @description Changing a locale requires `If-Match`, and cannot be undone. It sends `locale.updated`, and changes no product's version. A locale
+         *     cannot be deleted; make it a `draft` instead.
+         */
+        put: operations["put_locale"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/locations": {
         parameters: {
             query?: never;
@@ -2163,6 +2208,38 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/translations": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the texts to translate
+         * @description Each row has an original text and its translation in one locale. Archived products are left out. A request reads at most 5,000
+         *     products, so follow `next_cursor` even if a page is empty.
+         *
+         *     With `format=csv`, the response is a file with all rows and an empty column `translation`. If the database fails during the download,
+         *     the connection is closed.
+         */
+        get: operations["list_translations"];
+        put?: never;
+        /**
+         * Save translations
+         * @description Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or rejected on
+         *     its own, so check `rejected` in the response. A damaged file is refused as a whole.
+         *
+         *     A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved, but
+         *     remains outdated. Repeating a request is harmless.
+         */
+        post: operations["save_translations"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/variants": {
         parameters: {
             query?: never;
@@ -2891,6 +2968,12 @@ export interface components {
              * @description Time of creation.
              */
             created_at: string;
+            /** @description With `locale`: the best locale that the shop has, or `und` for the originals. Writes reject this field, because such a view must not be saved. */
+            locale?: string;
+            /** @description Translated texts by the tag of their locale. Only with `details=true`. */
+            translations?: {
+                [key: string]: components["schemas"]["Translation"];
+            };
         };
         /** @description Fields of a category that clients set. */
         CategoryInput: {
@@ -2943,6 +3026,10 @@ export interface components {
             featured?: string[] | null;
             /** @default null */
             rule?: components["schemas"]["CategoryRule"] | null;
+            /** @description Translated texts by the tag of their locale; `null` removes a locale's texts. The other locales stay, even in a `PUT`. */
+            translations?: {
+                [key: string]: null | components["schemas"]["TranslationPatch"];
+            } | null;
         };
         /** @description The fields needed to link to a category. */
         CategoryLink: {
@@ -2986,7 +3073,7 @@ export interface components {
          */
         CauseKind: "queueing" | "traffic-drop" | "stalled-consumer" | "client-errors" | "errors" | "slowdown" | "failed-calls" | "related-change" | "repeated-calls" | "slow-dependency" | "pool-exhaustion" | "slow-statement" | "queue-backlog" | "lock-pile-up" | "cold-cache" | "network-delay" | "io-saturation" | "cpu-load" | "garbage-collection" | "memory-pressure" | "log-storm" | "poison-jobs" | "traffic-surge" | "expensive-feature" | "greedy-client" | "hot-sku" | "database-down";
         /** @description Change of a resource. */
-        Change: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"] | components["schemas"]["QuantityFeedChange"] | components["schemas"]["MarketFeedChange"];
+        Change: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"] | components["schemas"]["QuantityFeedChange"] | components["schemas"]["MarketFeedChange"] | components["schemas"]["LocaleFeedChange"];
         /**
          * @description Kind of a change.
          * @enum {string}
@@ -3545,7 +3632,7 @@ export interface components {
             since: string;
         };
         /** @enum {string} */
-        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
+        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "locale.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
         /** @description An observation. */
         Evidence: {
             /** @description Values before and after the onset. */
@@ -3599,6 +3686,8 @@ export interface components {
         Facet: {
             /** @description Name of the attribute or option, or `category`. */
             name: string;
+            /** @description Translation of the name, if the requested `locale` has one. */
+            label?: string;
             /** @description The 100 most common values and the selected ones. Sizes and numbers are in their natural order, and other values by count. */
             values: components["schemas"]["FacetValue"][];
             /** @description Whether there are more than 100 values. */
@@ -3618,6 +3707,8 @@ export interface components {
         FacetValue: {
             /** @description Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`, it is the most common one. */
             value: string;
+            /** @description Translation of the value or of a category's name, if the requested `locale` has one. */
+            label?: string;
             /** @description Name of a category, whose key is `value`. */
             name?: string | null;
             /** @description Slug of a category. */
@@ -3737,7 +3828,7 @@ export interface components {
              * @description A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
              *     `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
              *     description and attributes have the prefix `variant/`, and its fields in a market `markets/KEY/`. A variant whose new `sku` is
-             *     `null` would be removed.
+             *     `null` would be removed. Translated texts and their `outdated` have the prefix `translations/TAG/`.
              * @example regular_price
              */
             field: string;
@@ -3752,8 +3843,9 @@ export interface components {
         /** @description A field with its values before and after a change. */
         FieldDiff: {
             /**
-             * @description Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `images`, or `variant` for an added or
-             *     removed variant.
+             * @description Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `translations.TAG.FIELD`, `images`, or
+             *     `variant` for an added or removed variant. A translation's value has its `text`, a description's `html`, and a hash of the
+             *     `original`.
              * @example regular_price
              */
             field: string;
@@ -4628,6 +4720,42 @@ export interface components {
              */
             next_cursor?: string | null;
         };
+        /** @description The translations of one option or attribute. */
+        LabelGroup: {
+            /**
+             * @description Translation of its name.
+             * @example Couleur
+             */
+            label?: string;
+            /**
+             * @description Translations of its values.
+             * @example {
+             *       "Red": "Rouge"
+             *     }
+             */
+            values?: {
+                [key: string]: string;
+            };
+        };
+        LabelGroupChange: components["schemas"]["LabelGroupInput"] | null;
+        /** @description Changes the translations of one option or attribute. Each has 1 to 1,000 characters, and `null` removes it. */
+        LabelGroupInput: {
+            /**
+             * @description Translation of its name.
+             * @example Couleur
+             */
+            label?: string | null;
+            /** @description Translations of its values, which are matched in any case. */
+            values?: components["schemas"]["LabelGroupInputValues"];
+        };
+        /**
+         * @example {
+         *       "Red": "Rouge"
+         *     }
+         */
+        LabelGroupInputValues: {
+            [key: string]: string | null;
+        };
         /** @description An error with its time. */
         LastError: {
             /**
@@ -4844,6 +4972,69 @@ export interface components {
             /** @description With `details=true`: all variants by position, with their private fields. */
             variants?: components["schemas"]["PageVariant"][];
         };
+        /** @description A language into which the shop is translated. */
+        Locale: {
+            /**
+             * @description Language tag, and the value of the parameter `locale`.
+             * @example fr
+             */
+            tag: string;
+            /** @description Who gets its texts. */
+            status: components["schemas"]["LocaleStatus"];
+            /** @description Translations of options and attributes, by their names. */
+            labels: {
+                [key: string]: components["schemas"]["LabelGroup"];
+            };
+            /**
+             * Format: int64
+             * @description Version: 1 for a new locale. It rises with every change.
+             */
+            version: number;
+        };
+        /** @description The writable fields of a locale. Fields and labels that you omit keep their values. */
+        LocaleInput: {
+            status?: components["schemas"]["LocaleStatus"] | null;
+            /**
+             * @description The labels to change, by the name of their option or attribute in any case. `null` removes all labels of a name. A locale can have
+             *     20,000 labels with 4 MiB in all.
+             */
+            labels?: components["schemas"]["LocaleInputLabels"];
+            /** @description Must be the tag in the path, if it is sent. */
+            tag?: string | null;
+            /**
+             * Format: int64
+             * @description Ignored, so that you can send back the response to a `GET`. The precondition is `If-Match`.
+             */
+            version?: number | null;
+        };
+        LocaleInputLabels: {
+            [key: string]: components["schemas"]["LabelGroupChange"];
+        };
+        /** @description A locale without its labels. Callers without `catalog:write` get only `tag`. */
+        LocaleItem: {
+            /**
+             * @description Language tag, and the value of the parameter `locale`.
+             * @example fr
+             */
+            tag: string;
+            /** @description Who gets its texts. */
+            status?: components["schemas"]["LocaleStatus"];
+            /**
+             * Format: int64
+             * @description Its version.
+             */
+            version?: number;
+        };
+        /** @description The locales that the caller can see. The original language is not one of them. */
+        LocaleList: {
+            /** @description At most 32 locales, ordered by tag. */
+            items: components["schemas"]["LocaleItem"][];
+        };
+        /**
+         * @description Who gets the texts of a locale.
+         * @enum {string}
+         */
+        LocaleStatus: "draft" | "public";
         /** @description A place that keeps stock, such as a warehouse or a store. */
         Location: {
             /**
@@ -5190,6 +5381,12 @@ export interface components {
              */
             options: {
                 [key: string]: string;
+            };
+            /** @description With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. */
+            locale?: string;
+            /** @description With the parameter `locale`: translations of `options`, by their names. */
+            labels?: {
+                [key: string]: components["schemas"]["LabelGroup"];
             };
             price: components["schemas"]["Price"];
             /**
@@ -5563,6 +5760,10 @@ export interface components {
             seo_title?: string | null;
             /** @description Summary for search engines. */
             seo_description?: string | null;
+            /** @description Translated texts by the tag of their locale. Only callers with `catalog:write` get them, with `details=true` or in an export. */
+            translations?: {
+                [key: string]: components["schemas"]["Translation"];
+            };
             /** @description Images in order. One that is not ready has no `url`. */
             images: components["schemas"]["Image"][];
         };
@@ -5614,6 +5815,10 @@ export interface components {
             currency?: string | null;
             /** @description The variants. Leave it out to state the fields of a single variant, such as `sku` and `regular_price`, at the top level. */
             variants?: components["schemas"]["VariantInput"][] | null;
+            /** @description Translated texts by the tag of their locale; `null` removes a locale's texts. The other locales stay, even in a `PUT`. */
+            translations?: {
+                [key: string]: null | components["schemas"]["TranslationPatch"];
+            } | null;
             /**
              * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
              *     Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
@@ -5783,6 +5988,10 @@ export interface components {
             variants?: components["schemas"]["VariantPatch"][] | null;
             /** @description Ids of variants to delete. Their stock is written off. At least one variant must remain. */
             remove_variants?: string[] | null;
+            /** @description Translated texts by the tag of their locale; `null` removes a locale's texts. The other locales stay, even in a `PUT`. */
+            translations?: {
+                [key: string]: null | components["schemas"]["TranslationPatch"];
+            } | null;
             /**
              * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
              *     Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
@@ -5852,12 +6061,24 @@ export interface components {
             status: components["schemas"]["ProductStatus"];
             /** @description Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved. */
             market?: string;
+            /**
+             * @description With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
+             *     reject this field.
+             */
+            locale?: string;
             /** @description Keys of its categories. The first one is the main category. */
             categories: string[];
             /** @description The options that tell its variants apart, in order. */
             options: components["schemas"]["ProductOption"][];
             /** @description Further properties by name. */
             attributes: components["schemas"]["Attributes"];
+            /**
+             * @description With the parameter `locale`: translations of the options and attributes in this response, by their names. Show the original of
+             *     anything that is missing here.
+             */
+            labels?: {
+                [key: string]: components["schemas"]["LabelGroup"];
+            };
             /** @description Attributes that only callers with `catalog:write` get. */
             private_attributes?: components["schemas"]["Attributes"];
             /**
@@ -6876,7 +7097,7 @@ export interface components {
         SwitchList: {
             items: components["schemas"]["Switch"][];
         };
-        /** @description All synonyms of the shop. */
+        /** @description All synonyms of one language. */
         Synonyms: {
             /**
              * @description Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most 50 characters. Groups that share a phrase
@@ -6895,10 +7116,43 @@ export interface components {
             groups: string[][];
         };
         /**
+         * @description A text that can be translated.
+         * @enum {string}
+         */
+        TextField: "name" | "description" | "seo_title" | "seo_description";
+        /** @description The texts in one locale. Each has the limits of its original. */
+        Texts: {
+            /**
+             * @description Name.
+             * @default null
+             */
+            name?: string | null;
+            /**
+             * @description Description as plain text.
+             * @default null
+             */
+            description?: string | null;
+            /**
+             * @description Formatted description of a product. It always comes with `description`.
+             * @default null
+             */
+            description_html?: string | null;
+            /**
+             * @description Title for search engines.
+             * @default null
+             */
+            seo_title?: string | null;
+            /**
+             * @description Summary for search engines.
+             * @default null
+             */
+            seo_description?: string | null;
+        };
+        /**
          * @description Kind of the changed resource.
          * @enum {string}
          */
-        Topic: "product" | "stock" | "image" | "job" | "reservation" | "category" | "shortage" | "quantity" | "market";
+        Topic: "product" | "stock" | "image" | "job" | "reservation" | "category" | "shortage" | "quantity" | "market" | "locale";
         /** @description A move of units from one location to another. */
         TransferInput: {
             /**
@@ -6928,6 +7182,133 @@ export interface components {
              *     time keeps its `on_hand`, because the count has already seen the change.
              */
             occurred_at?: string | null;
+        };
+        /** @description The texts of a product or a category in one locale. */
+        Translation: components["schemas"]["Texts"] & {
+            /** @description The texts whose original has changed since they were written or confirmed. Shoppers still get them. */
+            outdated: components["schemas"]["TextField"][];
+        };
+        /** @description A listed row with its new translation. The row's other fields are ignored. */
+        TranslationInput: {
+            /** @description `type` of the row. */
+            type: string;
+            /** @description `id` of the row. */
+            id: string;
+            /** @description `field` of the row. */
+            field: string;
+            /** @description `locale` of the row. */
+            locale: string;
+            /** @description The new text. If it equals `current`, it confirms an outdated translation. If it is empty, the row is skipped. */
+            translation: string;
+            /** @description `version` of the row. */
+            version: string;
+        };
+        /** @description Page of texts to translate. */
+        TranslationPage: {
+            /** @description The texts of categories, then those of products, and then labels. */
+            items: components["schemas"]["TranslationRow"][];
+            /** @description Value of `cursor` for the next page; `null` on the last page. Even an empty page can have a successor. */
+            next_cursor?: string | null;
+        };
+        /** @description Texts in one locale, with the limits of their originals. `null` removes one. */
+        TranslationPatch: {
+            /**
+             * @description Name.
+             * @example Tente deux places
+             */
+            name?: string | null;
+            /** @description Description as plain text. Changing only this field removes `description_html`. */
+            description?: string | null;
+            /** @description Formatted description of a product, which is sanitized. Changing only this field replaces `description`. */
+            description_html?: string | null;
+            /** @description Title for search engines. */
+            seo_title?: string | null;
+            /** @description Summary for search engines. */
+            seo_description?: string | null;
+            /** @description Outdated texts that are still right for the current original. */
+            confirm?: components["schemas"]["TextField"][] | null;
+            /** @description Ignored, so that you can send a response back. Only an import uses it, for the texts that it adds. */
+            outdated?: components["schemas"]["TextField"][] | null;
+        };
+        /** @description A row that was not saved. */
+        TranslationRejection: {
+            /**
+             * Format: int32
+             * @description Its number in a CSV file, where the header is row 1, or its index in `items`.
+             */
+            row: number;
+            /** @description The reason. */
+            reason: components["schemas"]["TranslationRejectionReason"];
+            /** @description The reason and the next step, for a person. */
+            message: string;
+        };
+        /**
+         * @description Why a translation was not saved.
+         * @enum {string}
+         */
+        TranslationRejectionReason: "changed" | "not_found" | "invalid" | "busy";
+        /** @description The result of an upload. Rows with an empty `translation` are not counted. */
+        TranslationReport: {
+            /**
+             * Format: int32
+             * @description Number of translations that were changed or confirmed.
+             */
+            saved: number;
+            /**
+             * Format: int32
+             * @description Number of translations that were already stored.
+             */
+            unchanged: number;
+            /**
+             * Format: int32
+             * @description Number of rows that were not saved.
+             */
+            rejected: number;
+            /** @description The first 1,000 of those rows. */
+            rejections: components["schemas"]["TranslationRejection"][];
+            /**
+             * Format: uuid
+             * @description The action to undo; `null` if no product or category has changed. Labels have no undo.
+             */
+            action_id: string | null;
+            /** @description For JSON: the `version` with which you can save each item again; `null` if it was rejected or empty. */
+            versions?: (string | null)[];
+        };
+        /** @description One text with its translation. */
+        TranslationRow: {
+            /** @description What the text belongs to. */
+            type: components["schemas"]["TranslationType"];
+            /** @description A product's id or a category's key. For a label, it is a name such as `Color`, or a name and a value such as `Color:Red`. */
+            id: string;
+            /** @description `name`, `description`, `description_html`, `seo_title`, `seo_description` or `label`. */
+            field: string;
+            /** @description Tag of the locale. */
+            locale: string;
+            /** @description The text to translate. */
+            original: string;
+            /** @description The stored translation; `null` if it is missing. */
+            current: string | null;
+            /** @description Whether the text needs a translator. */
+            state: components["schemas"]["TranslationState"];
+            /** @description Identifies `original` and `current`. Send it back with the translation. */
+            version: string;
+            /** @description Original name of the product, category, option or attribute. */
+            title: string;
+        };
+        /**
+         * @description Whether a text needs a translator.
+         * @enum {string}
+         */
+        TranslationState: "missing" | "outdated" | "current";
+        /**
+         * @description What a text belongs to.
+         * @enum {string}
+         */
+        TranslationType: "category" | "product" | "label";
+        /** @description Translations to save. */
+        TranslationsInput: {
+            /** @description Listed rows, each with a `translation`. */
+            items: components["schemas"]["TranslationInput"][];
         };
         /** @description Units that were marked as shipped by mistake. */
         UnfulfillmentInput: {
@@ -6976,6 +7357,11 @@ export interface components {
             product_id: string;
             /** @description Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved. */
             market?: string;
+            /**
+             * @description With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
+             *     reject this field.
+             */
+            locale?: string;
             /** @description Stock keeping unit, unique in the shop. */
             sku: string;
             /**
@@ -7418,6 +7804,15 @@ export interface components {
              */
             version: number;
         };
+        LocaleWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+        };
         StockWebhookEventData: {
             /** @description Id, SKU or name of the resource. */
             key: string;
@@ -7544,6 +7939,20 @@ export interface components {
             datacontenttype: string;
             data: components["schemas"]["MarketWebhookEventData"];
         };
+        LocaleWebhookEvent: {
+            /** @enum {string} */
+            type: "locale.updated";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["LocaleWebhookEventData"];
+        };
         StockWebhookEvent: {
             /** @enum {string} */
             type: "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short";
@@ -7629,9 +8038,9 @@ export interface components {
             data: components["schemas"]["IncidentWebhookEventData"];
         };
         /** @description A CloudEvent that names a change. A newer server can send further types. */
-        WebhookEvent: components["schemas"]["NoticeWebhookEvent"] | components["schemas"]["ProductWebhookEvent"] | components["schemas"]["CategoryWebhookEvent"] | components["schemas"]["MarketWebhookEvent"] | components["schemas"]["StockWebhookEvent"] | components["schemas"]["QuantityWebhookEvent"] | components["schemas"]["ImageWebhookEvent"] | components["schemas"]["ReservationWebhookEvent"] | components["schemas"]["JobWebhookEvent"] | components["schemas"]["IncidentWebhookEvent"];
+        WebhookEvent: components["schemas"]["NoticeWebhookEvent"] | components["schemas"]["ProductWebhookEvent"] | components["schemas"]["CategoryWebhookEvent"] | components["schemas"]["MarketWebhookEvent"] | components["schemas"]["LocaleWebhookEvent"] | components["schemas"]["StockWebhookEvent"] | components["schemas"]["QuantityWebhookEvent"] | components["schemas"]["ImageWebhookEvent"] | components["schemas"]["ReservationWebhookEvent"] | components["schemas"]["JobWebhookEvent"] | components["schemas"]["IncidentWebhookEvent"];
         /** @enum {string} */
-        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "market.*" | "stock.*" | "quantity.*" | "image.*" | "reservation.*" | "job.*" | "incident.*" | "feed.*" | "*";
+        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "locale.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "market.*" | "locale.*" | "stock.*" | "quantity.*" | "image.*" | "reservation.*" | "job.*" | "incident.*" | "feed.*" | "*";
         ProductFeedChange: {
             /** @enum {string} */
             topic: "product";
@@ -7807,6 +8216,23 @@ export interface components {
             time: string;
             kind: components["schemas"]["ChangeKind"];
         };
+        LocaleFeedChange: {
+            /** @enum {string} */
+            topic: "locale";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
+        };
     };
     responses: never;
     parameters: never;
@@ -7964,6 +8390,10 @@ export type KeyInput = components['schemas']['KeyInput'];
 export type KeyInputLimits = components['schemas']['KeyInputLimits'];
 export type KeyInputQueues = components['schemas']['KeyInputQueues'];
 export type KeyPage = components['schemas']['KeyPage'];
+export type LabelGroup = components['schemas']['LabelGroup'];
+export type LabelGroupChange = components['schemas']['LabelGroupChange'];
+export type LabelGroupInput = components['schemas']['LabelGroupInput'];
+export type LabelGroupInputValues = components['schemas']['LabelGroupInputValues'];
 export type LastError = components['schemas']['LastError'];
 export type Limit = components['schemas']['Limit'];
 export type LimitBucket = components['schemas']['LimitBucket'];
@@ -7977,6 +8407,12 @@ export type LimitPer = components['schemas']['LimitPer'];
 export type LimitSource = components['schemas']['LimitSource'];
 export type Line = components['schemas']['Line'];
 export type ListedProduct = components['schemas']['ListedProduct'];
+export type Locale = components['schemas']['Locale'];
+export type LocaleInput = components['schemas']['LocaleInput'];
+export type LocaleInputLabels = components['schemas']['LocaleInputLabels'];
+export type LocaleItem = components['schemas']['LocaleItem'];
+export type LocaleList = components['schemas']['LocaleList'];
+export type LocaleStatus = components['schemas']['LocaleStatus'];
 export type Location = components['schemas']['Location'];
 export type LocationInput = components['schemas']['LocationInput'];
 export type LocationLevel = components['schemas']['LocationLevel'];
@@ -8102,8 +8538,21 @@ export type Switch = components['schemas']['Switch'];
 export type SwitchInput = components['schemas']['SwitchInput'];
 export type SwitchList = components['schemas']['SwitchList'];
 export type Synonyms = components['schemas']['Synonyms'];
+export type TextField = components['schemas']['TextField'];
+export type Texts = components['schemas']['Texts'];
 export type Topic = components['schemas']['Topic'];
 export type TransferInput = components['schemas']['TransferInput'];
+export type Translation = components['schemas']['Translation'];
+export type TranslationInput = components['schemas']['TranslationInput'];
+export type TranslationPage = components['schemas']['TranslationPage'];
+export type TranslationPatch = components['schemas']['TranslationPatch'];
+export type TranslationRejection = components['schemas']['TranslationRejection'];
+export type TranslationRejectionReason = components['schemas']['TranslationRejectionReason'];
+export type TranslationReport = components['schemas']['TranslationReport'];
+export type TranslationRow = components['schemas']['TranslationRow'];
+export type TranslationState = components['schemas']['TranslationState'];
+export type TranslationType = components['schemas']['TranslationType'];
+export type TranslationsInput = components['schemas']['TranslationsInput'];
 export type UnfulfillmentInput = components['schemas']['UnfulfillmentInput'];
 export type UnfulfillmentInputLines = components['schemas']['UnfulfillmentInputLines'];
 export type UniqueInput = components['schemas']['UniqueInput'];
@@ -8132,6 +8581,7 @@ export type ImportReport = components['schemas']['ImportReport'];
 export type ProductWebhookEventData = components['schemas']['ProductWebhookEventData'];
 export type CategoryWebhookEventData = components['schemas']['CategoryWebhookEventData'];
 export type MarketWebhookEventData = components['schemas']['MarketWebhookEventData'];
+export type LocaleWebhookEventData = components['schemas']['LocaleWebhookEventData'];
 export type StockWebhookEventData = components['schemas']['StockWebhookEventData'];
 export type QuantityWebhookEventData = components['schemas']['QuantityWebhookEventData'];
 export type ImageWebhookEventData = components['schemas']['ImageWebhookEventData'];
@@ -8142,6 +8592,7 @@ export type NoticeWebhookEvent = components['schemas']['NoticeWebhookEvent'];
 export type ProductWebhookEvent = components['schemas']['ProductWebhookEvent'];
 export type CategoryWebhookEvent = components['schemas']['CategoryWebhookEvent'];
 export type MarketWebhookEvent = components['schemas']['MarketWebhookEvent'];
+export type LocaleWebhookEvent = components['schemas']['LocaleWebhookEvent'];
 export type StockWebhookEvent = components['schemas']['StockWebhookEvent'];
 export type QuantityWebhookEvent = components['schemas']['QuantityWebhookEvent'];
 export type ImageWebhookEvent = components['schemas']['ImageWebhookEvent'];
@@ -8159,6 +8610,7 @@ export type CategoryFeedChange = components['schemas']['CategoryFeedChange'];
 export type ShortageFeedChange = components['schemas']['ShortageFeedChange'];
 export type QuantityFeedChange = components['schemas']['QuantityFeedChange'];
 export type MarketFeedChange = components['schemas']['MarketFeedChange'];
+export type LocaleFeedChange = components['schemas']['LocaleFeedChange'];
 export type $defs = Record<string, never>;
 export interface operations {
     get_health: {
@@ -9457,6 +9909,8 @@ export interface operations {
                 location?: string;
                 /** @description Key of a market. Prices are then in its currency, and variants that are not for sale there are left out */
                 market?: string;
+                /** @description A language tag such as `fr-CH`. The products' names are then translated, and each item has `labels` */
+                locale?: string;
             };
             header?: never;
             path?: never;
@@ -9800,8 +10254,10 @@ export interface operations {
     list_categories: {
         parameters: {
             query?: {
-                /** @description Whether to add `rule` to a category that has one. Requires `catalog:write` */
+                /** @description Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write` */
                 details?: boolean;
+                /** @description A language tag such as `fr-CH`. Each text is then translated, and falls back to `fr` and then to the original */
+                locale?: string;
             };
             header?: never;
             path?: never;
@@ -9901,8 +10357,10 @@ export interface operations {
     get_category: {
         parameters: {
             query?: {
-                /** @description Whether to add `rule` to a category that has one. Requires `catalog:write` */
+                /** @description Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write` */
                 details?: boolean;
+                /** @description A language tag such as `fr-CH`. Each text is then translated, and falls back to `fr` and then to the original */
+                locale?: string;
             };
             header?: never;
             path: {
@@ -10008,7 +10466,7 @@ export interface operations {
     put_category: {
         parameters: {
             query?: {
-                /** @description Whether to add `rule` to a category that has one. Requires `catalog:write` */
+                /** @description Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write` */
                 details?: boolean;
             };
             header?: never;
@@ -10271,7 +10729,7 @@ export interface operations {
     update_category: {
         parameters: {
             query?: {
-                /** @description Whether to add `rule` to a category that has one. Requires `catalog:write` */
+                /** @description Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write` */
                 details?: boolean;
             };
             header?: never;
@@ -10415,7 +10873,7 @@ export interface operations {
                 after: string;
                 /**
                  * @description One or more topics; by default, all that the caller may read, except `quantity`. `stock`, `shortage` and `quantity` also require
-                 *     the scope `stock:read`, `category` and `market` require `catalog:write`, and `job` requires credentials for all queues.
+                 *     the scope `stock:read`, `category`, `market` and `locale` require `catalog:write`, and `job` requires credentials for all queues.
                  */
                 topic?: components["schemas"]["Topic"][];
                 /** @description Maximum time to wait for a change; default 20. The response can be empty even before this time is over. */
@@ -15096,6 +15554,392 @@ export interface operations {
             };
         };
     };
+    list_locales: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The locales */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["LocaleList"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_locale: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Language tag (BCP 47) of the locale, in any case
+                 * @example fr
+                 */
+                tag: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The locale */
+            200: {
+                headers: {
+                    /** @description Its version, for `If-Match` */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Locale"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    put_locale: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description `ETag` of the version to change */
+                "If-Match"?: string | null;
+            };
+            path: {
+                /**
+                 * @description Language tag (BCP 47) of the locale, in any case
+                 * @example fr
+                 */
+                tag: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["LocaleInput"];
+            };
+        };
+        responses: {
+            /** @description Updated locale */
+            200: {
+                headers: {
+                    /** @description Its version, for `If-Match` */
+                    ETag?: string;
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Locale"];
+                };
+            };
+            /** @description New locale */
+            201: {
+                headers: {
+                    /** @description Its version, for `If-Match` */
+                    ETag?: string;
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Locale"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description If-Match header required (`precondition-required`) */
+            428: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     list_locations: {
         parameters: {
             query?: never;
@@ -17591,6 +18435,11 @@ export interface operations {
                 details?: boolean;
                 /** @description Key of a market. The page then has that market's prices and only the variants that are for sale there, without private fields */
                 market?: string;
+                /**
+                 * @description A language tag such as `fr-CH`. The page then has translated texts and `labels`, without private fields. Each text falls back to
+                 *     `fr`, and then to the original
+                 */
+                locale?: string;
             };
             header?: {
                 /** @description Entity tags of cached versions */
@@ -18474,6 +19323,8 @@ export interface operations {
                 limit?: number;
                 /** @description Key of a market. The list then has only what is for sale there, at its prices */
                 market?: string;
+                /** @description A language tag such as `fr-CH`, for translated names and `labels` */
+                locale?: string;
             };
             header?: never;
             path: {
@@ -21016,7 +21867,7 @@ export interface operations {
                 limit?: number;
                 /** @description Number of items to skip, for page numbers */
                 offset?: number;
-                /** @description `next_cursor` of the previous page; requires the same text, filters, order and market */
+                /** @description `next_cursor` of the previous page; requires the same text, filters, order, market and locale */
                 cursor?: string;
                 /** @description With `true`, only variants whose sale is in effect. With `false`, only those at their regular price */
                 on_sale?: boolean;
@@ -21028,6 +21879,8 @@ export interface operations {
                 rule?: string;
                 /** @description Key of a market. Only what is for sale there is found, and all prices are in its currency, including `price_min` and `price_max` */
                 market?: string;
+                /** @description A language tag such as `fr-CH`. The search then uses that language's words and order of names, and translates the results. Filters keep their original values */
+                locale?: string;
             };
             header?: never;
             path?: never;
@@ -21040,7 +21893,7 @@ export interface operations {
                 headers: {
                     /** @description Caching rules */
                     "Cache-Control"?: string;
-                    /** @description Present if the index is more than a second old (RFC 9211) */
+                    /** @description Present if the index is more than a second old, or the locale's is not built yet (RFC 9211) */
                     "Cache-Status"?: string;
                     /** @description Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed */
                     ETag?: string;
@@ -21135,7 +21988,10 @@ export interface operations {
     };
     list_search_misses: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Tag of one of the shop's locales; omit it for the original language */
+                locale?: string;
+            };
             header?: never;
             path?: never;
             cookie?: never;
@@ -21171,6 +22027,15 @@ export interface operations {
             };
             /** @description Insufficient scope (`forbidden`) */
             403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -21230,6 +22095,8 @@ export interface operations {
             query: {
                 /** @description The search text */
                 q: string;
+                /** @description Tag of one of the shop's locales; omit it for the original language */
+                locale?: string;
             };
             header?: never;
             path?: never;
@@ -21329,7 +22196,10 @@ export interface operations {
     };
     get_synonyms: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Tag of one of the shop's locales; omit it for the original language */
+                locale?: string;
+            };
             header?: never;
             path?: never;
             cookie?: never;
@@ -21367,6 +22237,15 @@ export interface operations {
             };
             /** @description Insufficient scope (`forbidden`) */
             403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -21423,7 +22302,10 @@ export interface operations {
     };
     put_synonyms: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Tag of one of the shop's locales; omit it for the original language */
+                locale?: string;
+            };
             header?: {
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
@@ -21470,6 +22352,15 @@ export interface operations {
             };
             /** @description Insufficient scope (`forbidden`) */
             403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -23529,6 +24420,241 @@ export interface operations {
             };
             /** @description Conflicting mitigations (`mitigation-conflict`) */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_translations: {
+        parameters: {
+            query: {
+                /**
+                 * @description Tag of an existing locale, which can be a draft
+                 * @example fr
+                 */
+                locale: string;
+                /** @description Only texts in this state. Can be repeated */
+                state?: components["schemas"]["TranslationState"][];
+                /** @description Only texts of this type. Can be repeated */
+                type?: components["schemas"]["TranslationType"][];
+                /** @description `json`, the default, or `csv` for all rows in one file */
+                format?: "json" | "csv";
+                /** @description Maximum number of rows; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results, or CSV */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TranslationPage"];
+                    "text/csv": components["schemas"]["JsonLines"];
+                };
+            };
+            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    save_translations: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** @description Rows as JSON or CSV */
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["TranslationsInput"];
+                "application/octet-stream": components["schemas"]["JsonLines"];
+                "text/csv": components["schemas"]["JsonLines"];
+            };
+        };
+        responses: {
+            /** @description What was saved and rejected */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TranslationReport"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
                 headers: {
                     [name: string]: unknown;
                 };
