@@ -1,11 +1,15 @@
 import type { NextConfig } from "next";
+import { PREFIXES } from "./lib/prefix";
 
 export default {
   // Next.js remembers expired tags only in memory, so a cache on disk would bring old prices back after a restart.
   experimental: { isrFlushToDisk: false },
-  // `proxy.ts` cannot do this itself: on 127.0.0.1, its rewrite would become a second request without the country.
-  rewrites: async () => [
-    { source: "/:country([a-z]{2})", destination: "/" },
-    { source: "/:country([a-z]{2})/:path+", destination: "/:path+" },
-  ],
+  // Search engines read `hreflang` and canonical links only in the head, so metadata must not be streamed into the body.
+  htmlLimitedBots: /.*/,
+  // `proxy.ts` cannot do this itself: on 127.0.0.1, its rewrite would become a second request without the prefix.
+  rewrites: async () =>
+    PREFIXES.flatMap((pattern) => [
+      { source: `/(${pattern})`, destination: "/" },
+      { source: `/(${pattern})/:path+`, destination: "/:path+" },
+    ]),
 } satisfies NextConfig;

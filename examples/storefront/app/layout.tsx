@@ -1,11 +1,11 @@
 import type { Metadata } from "next";
 import Form from "next/form";
-import { CountrySwitch } from "@/components/country-switch";
 import { Link } from "@/components/link";
+import { CountrySwitch, LanguageSwitch } from "@/components/switches";
 import { readCart } from "@/lib/cart";
-import { getMenu } from "@/lib/catalog";
-import { localPath } from "@/lib/market";
-import { categoryPath, LOCALE, MENU_SIZE, SHOP_NAME } from "@/lib/shop";
+import { getDisplayLocale, getMenu } from "@/lib/catalog";
+import { localPath } from "@/lib/edition";
+import { categoryPath, MENU_SIZE, SHOP_NAME } from "@/lib/shop";
 import { shopUrl } from "@/lib/stanchion";
 import "./base.css";
 import "./pages.css";
@@ -22,7 +22,7 @@ export default async function Layout({ children }: LayoutProps<"/">) {
   // The error page needs this layout, so it must render even if Stanchion is down.
   const menu = await getMenu().catch(console.error);
   return (
-    <html lang={LOCALE}>
+    <html lang={await getDisplayLocale()}>
       <body>
         <header>
           <a className="visually-hidden" href="#main">
@@ -43,6 +43,7 @@ export default async function Layout({ children }: LayoutProps<"/">) {
             <input type="search" name="q" placeholder="Search products" aria-label="Search products" maxLength={100} />
           </Form>
           <CountrySwitch />
+          <LanguageSwitch />
           <Link className="cart-link" href="/cart">
             Cart <span>{count}</span>
           </Link>

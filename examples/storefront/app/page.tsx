@@ -3,8 +3,11 @@ import type { Category } from "stanchion-client";
 import { Link } from "@/components/link";
 import { Photo } from "@/components/photo";
 import { Shelf } from "@/components/product-grid";
+import { alternates } from "@/lib/alternates";
 import { getMenu, search } from "@/lib/catalog";
 import { categoryPath, FEATURED_CATEGORY, productPath } from "@/lib/shop";
+
+export const generateMetadata = async () => ({ alternates: await alternates("/") });
 
 export default async function HomePage() {
   // This keeps the build from calling Stanchion.

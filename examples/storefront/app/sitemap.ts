@@ -1,7 +1,8 @@
+// Each language has its own sitemap, such as `/intl/fr/sitemap.xml`. Slugs are not translated, so they share the cached entries.
 import type { MetadataRoute } from "next";
 import { unstable_cache } from "next/cache";
-import { connection } from "next/server";
-import { cacheOptions, getCategories, LATEST, tags } from "@/lib/catalog";
+import { cacheOptions, getCategories, getView, LATEST, tags } from "@/lib/catalog";
+import { withPrefix } from "@/lib/prefix";
 import { categoryPath, productPath } from "@/lib/shop";
 import { shopUrl, stanchion } from "@/lib/stanchion";
 
@@ -12,7 +13,7 @@ const MAX_URLS = 50_000;
 const getPage = unstable_cache(
   async (cursor?: string) => {
     const { items, next_cursor } = await stanchion.listProducts({ limit: 200, cursor, headers: LATEST });
-    const entries = items.map((product) => ({ url: shopUrl(productPath(product.slug)), lastModified: product.updated_at }));
+    const entries = items.map((product) => ({ url: productPath(product.slug), lastModified: product.updated_at }));
     return { entries, next: next_cursor ?? undefined };
   },
   ["sitemap"],
@@ -20,9 +21,9 @@ const getPage = unstable_cache(
 );
 
 export default async function sitemap() {
-  await connection();
+  const { locale } = await getView();
   const paths = ["/", ...(await getCategories()).map((category) => categoryPath(category.slug))];
-  const entries: MetadataRoute.Sitemap = paths.map((path) => ({ url: shopUrl(path) }));
+  const entries: MetadataRoute.Sitemap = paths.map((path) => ({ url: path }));
   let cursor: string | undefined;
   do {
     const page = await getPage(cursor);
@@ -30,5 +31,5 @@ export default async function sitemap() {
     cursor = page.next;
   } while (cursor && entries.length <= MAX_URLS);
   if (entries.length > MAX_URLS) console.warn(`The sitemap is incomplete, because the shop has more than ${MAX_URLS} pages.`);
-  return entries.slice(0, MAX_URLS);
+  return entries.slice(0, MAX_URLS).map((entry) => ({ ...entry, url: shopUrl(withPrefix({ locale }, entry.url)) }));
 }

@@ -1,5 +1,5 @@
 import type { CategoryLink } from "stanchion-client";
-import { localPath } from "@/lib/market";
+import { localPath } from "@/lib/edition";
 import { categoryPath } from "@/lib/shop";
 import { shopUrl } from "@/lib/stanchion";
 import { JsonLd } from "./json-ld";

@@ -1,10 +1,9 @@
 import { redirect } from "next/navigation";
 import type { ComponentProps } from "react";
 import type { Facet } from "stanchion-client";
-import { getCurrency, search } from "@/lib/catalog";
+import { getCurrency, getDisplayLocale, search } from "@/lib/catalog";
+import { localPath } from "@/lib/edition";
 import { type Filters, MAX_PAGE, PAGE_SIZE, SORTS } from "@/lib/filters";
-import { localPath } from "@/lib/market";
-import { LOCALE } from "@/lib/shop";
 import { Link } from "./link";
 import { ProductGrid, Shelf } from "./product-grid";
 import { RangeFilter } from "./range-filter";
@@ -40,7 +39,7 @@ export async function Listing({ filters, category }: { filters: Filters; categor
       <div>
         <div className="row toolbar">
           <p role="status">
-            {results.total.toLocaleString(LOCALE)} {results.total === 1 ? "product" : "products"}
+            {results.total.toLocaleString(await getDisplayLocale())} {results.total === 1 ? "product" : "products"}
             {results.corrected_words.map(({ from, to }) => `, with “${to}” instead of “${from}”`)}
             {results.dropped_words.map((word) => `, without “${word}”`)}
           </p>
@@ -52,18 +51,7 @@ export async function Listing({ filters, category }: { filters: Filters; categor
             ))}
           </nav>
         </div>
-        <div className="chips">
-          {filters.selected.map(([name, value]) => (
-            <Choice key={`${name}:${value}`} href={filters.toggle(name, value)} aria-label={`Remove the filter ${value}`}>
-              {value} ×
-            </Choice>
-          ))}
-          {filters.limits.map(({ parameter, text }) => (
-            <Choice key={parameter} href={filters.with(parameter, [])} aria-label={`Remove the filter ${text}`}>
-              {text} ×
-            </Choice>
-          ))}
-        </div>
+        <ActiveFilters filters={filters} facets={results.facets} />
         {results.total === 0 && (
           <p className="panel">
             {filters.isNarrowed ? "Nothing matches. Try other words or fewer filters." : "There is nothing here right now."}
@@ -85,16 +73,39 @@ export async function Listing({ filters, category }: { filters: Filters; categor
   );
 }
 
+/** The URL has the original names and values, so their labels come from the facets. */
+function ActiveFilters({ filters, facets }: { filters: Filters; facets: Facet[] }) {
+  const facetOf = (name: string) => facets.find((facet) => facet.name.toLowerCase() === name);
+  const values = filters.selected.map(([name, value]) => ({
+    href: filters.toggle(name, value),
+    text: facetOf(name)?.values.find((other) => other.value.toLowerCase() === value.toLowerCase())?.label ?? value,
+  }));
+  const limits = filters.limits.map(({ name, parameter, text }) => ({
+    href: filters.with(parameter, []),
+    text: `${facetOf(name)?.label ?? name} ${text}`,
+  }));
+  return (
+    <div className="chips">
+      {[...values, ...limits].map(({ href, text }) => (
+        <Choice key={href} href={href} aria-label={`Remove the filter ${text}`}>
+          {text} ×
+        </Choice>
+      ))}
+    </div>
+  );
+}
+
 function FacetChoices({ facet, filters, open }: { facet: Facet; filters: Filters; open: boolean }) {
   if (facet.values.length === 0) return null;
+  const title = facet.label ?? facet.name;
   return (
     <details open={open}>
-      <summary>{facet.name}</summary>
-      {facet.min != null && <RangeFilter name={facet.name.toLowerCase()} filters={filters} min={facet.min} max={facet.max} />}
+      <summary>{title}</summary>
+      {facet.min != null && <RangeFilter name={facet.name.toLowerCase()} title={title} filters={filters} min={facet.min} max={facet.max} />}
       <div>
-        {facet.values.map(({ value, count, selected }) => (
+        {facet.values.map(({ value, label, count, selected }) => (
           <Choice key={value} href={filters.toggle(facet.name.toLowerCase(), value)} aria-current={selected}>
-            {value} <small>{count}</small>
+            {label ?? value} <small>{count}</small>
           </Choice>
         ))}
       </div>

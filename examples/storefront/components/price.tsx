@@ -1,13 +1,12 @@
 import type { Variant } from "stanchion-client";
-import { type Currency, getCurrency } from "@/lib/catalog";
+import { type Currency, getCurrency, getDisplayLocale } from "@/lib/catalog";
 import type { Session } from "@/lib/payment-provider";
-import { LOCALE } from "@/lib/shop";
 
 /** Shows an amount in minor units. The number of decimals comes from Stanchion, because `Intl` assumes another for some currencies. */
 export async function Money({ amount, currency }: { amount: number; currency?: Currency }) {
   const { code, decimals } = currency ?? (await getCurrency());
   if (!code) return null;
-  const format = new Intl.NumberFormat(LOCALE, { style: "currency", currency: code, minimumFractionDigits: decimals });
+  const format = new Intl.NumberFormat(await getDisplayLocale(), { style: "currency", currency: code, minimumFractionDigits: decimals });
   return <span className="money">{format.format(amount / 10 ** decimals)}</span>;
 }
 

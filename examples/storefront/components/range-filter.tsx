@@ -1,11 +1,11 @@
 import Form from "next/form";
+import { localPath } from "@/lib/edition";
 import { BOUNDS, type Filters, numberPattern } from "@/lib/filters";
-import { localPath } from "@/lib/market";
 
-type Props = { name: string; filters: Filters; min?: number | string | null; max?: number | string | null };
+type Props = { name: string; title?: string; filters: Filters; min?: number | string | null; max?: number | string | null };
 
 /** Limits the price or a numeric attribute. `min` and `max` are the lowest and highest value on offer. */
-export async function RangeFilter({ name, filters, ...offered }: Props) {
+export async function RangeFilter({ name, title = name, filters, ...offered }: Props) {
   return (
     <Form className="range" action={await localPath(filters.path)} prefetch={false} scroll={false}>
       {filters.besidesRange(name).map(([parameter, value], index) => (
@@ -13,7 +13,7 @@ export async function RangeFilter({ name, filters, ...offered }: Props) {
       ))}
       {BOUNDS.map(({ bound, label }) => (
         <label key={bound}>
-          <span className="visually-hidden">{name} </span>
+          <span className="visually-hidden">{title} </span>
           {label}
           <input
             // The key resets the field when a link changes the filter.
@@ -29,7 +29,7 @@ export async function RangeFilter({ name, filters, ...offered }: Props) {
           />
         </label>
       ))}
-      <button aria-label={`Apply the ${name} range`}>Apply</button>
+      <button aria-label={`Apply the ${title} range`}>Apply</button>
     </Form>
   );
 }

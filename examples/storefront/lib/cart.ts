@@ -1,7 +1,8 @@
 // The cart lives in a cookie. Shoppers can edit it, so it has no prices, and is validated whenever it is read.
 import { cookies } from "next/headers";
 import type { Line } from "stanchion-client";
-import { getMarket } from "./market";
+import { getView } from "./catalog";
+import { variantName } from "./labels";
 import { getSession } from "./payment-provider";
 import { shopUrl, stanchion } from "./stanchion";
 
@@ -56,12 +57,12 @@ export async function priceLines(lines: Line[]) {
   const { items } = await stanchion.getAvailability({
     sku: lines.map((line) => line.sku),
     quantity: lines.map((line) => line.quantity),
-    market: await getMarket(),
+    ...(await getView()),
     details: true,
   });
   return lines.map(({ sku, quantity }) => {
     const offer = items.find((item) => item.sku === sku);
-    const name = offer ? [offer.product.name, ...Object.values(offer.options)].join(", ") : sku;
+    const name = offer ? variantName(offer.product.name, offer.options, offer.labels) : sku;
     return { sku, quantity, name, amount: (offer?.price.amount ?? 0) * quantity, offer };
   });
 }

@@ -2,8 +2,9 @@
 import { notFound } from "next/navigation";
 import { cache } from "react";
 import { ProblemError, type RequestOptions } from "stanchion-client";
-import { getMarket } from "./market";
-import { isCountry } from "./shop";
+import { getEdition, getMarket } from "./edition";
+import { isCountry } from "./prefix";
+import { LOCALE } from "./shop";
 import { stanchion } from "./stanchion";
 
 export type Currency = { code: string; decimals: number };
@@ -46,6 +47,27 @@ export const getCountries = cache(async () => {
   return items.filter((market) => isCountry(market.key));
 });
 
+/** Returns the tags of the public locales. */
+export const getLocales = cache(async () => {
+  const { items } = await cached([], (options) => stanchion.listLocales(options));
+  return items.map(({ tag }) => tag);
+});
+
+/** Returns the tag of the URL's language, if the shop offers it. */
+async function getLocale() {
+  const { locale } = await getEdition();
+  return locale && (await getLocales()).find((tag) => tag.toLowerCase() === locale);
+}
+
+/** Returns the tag for `<html lang>`, numbers and dates. Receipts and the error page need one even if Stanchion is down. */
+export const getDisplayLocale = cache(async () => (await getLocale().catch(console.error)) ?? LOCALE);
+
+/** Returns the parameters for the shopper's prices and texts. Stanchion accepts any language, but only ours should have pages. */
+export async function getView() {
+  const { market, locale } = await getEdition();
+  return { market, locale: locale && ((await getLocale()) ?? notFound()) };
+}
+
 /** Returns the currency of the shopper's prices. */
 export const getCurrency = cache(async (): Promise<Currency> => {
   const market = await getMarket();
@@ -56,16 +78,20 @@ export const getCurrency = cache(async (): Promise<Currency> => {
   return { code: currency ?? "", decimals: decimals ?? 0 };
 });
 
-export const getCategories = cache(async () => (await cached([tags.lists], (options) => stanchion.listCategories(options))).items);
+export const getCategories = cache(async () => {
+  const locale = await getLocale();
+  const { items } = await cached([tags.lists], (options) => stanchion.listCategories({ ...options, locale }));
+  return items;
+});
 
 export const getProduct = cache(async (slug: string) => {
-  const market = await getMarket();
-  return cached([tags.product(slug), tags.stock], (options) => stanchion.getProduct(slug, { ...options, market })).catch(showNotFound);
+  const view = await getView();
+  return cached([tags.product(slug), tags.stock], (options) => stanchion.getProduct(slug, { ...options, ...view })).catch(showNotFound);
 });
 
 export async function getRelated(id: string) {
-  const market = await getMarket();
-  return cached([tags.lists, tags.stock], (options) => stanchion.listRelatedProducts(id, { ...options, market, limit: 4, maxRetries: 0 }));
+  const view = await getView();
+  return cached([tags.lists, tags.stock], (options) => stanchion.listRelatedProducts(id, { ...options, ...view, limit: 4, maxRetries: 0 }));
 }
 
 /** The date is not cached, because no event reports that it has passed. */
@@ -88,8 +114,8 @@ export type SearchQuery = NonNullable<Parameters<typeof stanchion.searchProducts
 
 /** Texts, facet values and ranges are not cached. Visitors can invent any number, and Stanchion counts the texts that find nothing. */
 export async function search(query: SearchQuery) {
-  const market = await getMarket();
-  const read = (options?: RequestOptions) => stanchion.searchProducts({ ...query, ...options, market });
+  const view = await getView();
+  const read = (options?: RequestOptions) => stanchion.searchProducts({ ...query, ...options, ...view });
   const inputs = [query.q, query.attribute, query.attribute_min, query.attribute_max, query.price_min, query.price_max].flat();
   const results = inputs.some((input) => input !== undefined) ? read() : cached([tags.lists, tags.stock], read);
   return results.catch(showNotFound);

@@ -20,8 +20,9 @@ export const BOUNDS = [
 ] as const;
 type Bound = (typeof BOUNDS)[number]["bound"];
 
-/** Accepts "19.50" and "19,50", but not "1,950", which could mean two things. */
-export const numberPattern = (name: string) => (name === "price" ? "" : "-?") + String.raw`\d{1,9}(\.\d{1,6}|,\d{1,2})?`;
+/** Accepts "19.50" and "19,50", but not "1,950", which could mean two things. So could the price "1.950", as Germans write it. */
+export const numberPattern = (name: string) =>
+  (name === "price" ? String.raw`(?!\d+\.\d{3}$)` : "-?") + String.raw`\d{1,9}(\.\d{1,6}|,\d{1,2})?`;
 
 export type SearchParams = Record<string, string | string[] | undefined>;
 
@@ -69,7 +70,7 @@ export class Filters {
     return RANGES.flatMap((name) =>
       BOUNDS.flatMap(({ bound, label }) => {
         const value = this.limit(name, bound);
-        return value ? { parameter: `${name}_${bound}`, text: `${name} ${label} ${value}` } : [];
+        return value ? { name, parameter: `${name}_${bound}`, text: `${label} ${value}` } : [];
       }),
     );
   }

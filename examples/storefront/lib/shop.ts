@@ -1,5 +1,7 @@
 export const SHOP_NAME = "Corner Shop";
+/** The language of the original texts, with the region whose formats go with them. */
 export const LOCALE = "en-US";
+export const LANGUAGE = new Intl.Locale(LOCALE).language;
 /** The name of the shop's own prices in the country switch. */
 export const HOME_NAME = "International";
 /** The time zone in which dates are shown. */
@@ -10,10 +12,6 @@ export const FEATURED_CATEGORY = "sale";
 export const MENU_SIZE = 12;
 /** The options and attributes that are offered as filters. One that no product has is not shown, and a numeric one also gets a range. */
 export const FACETS = ["color", "material", "size", "width", "lumens"];
-
-/** The shop offers the markets whose key is a country code, such as `ch`. Other keys could collide with a path such as `/cart`. */
-export const isCountry = (key: string) => /^[a-z]{2}$/.test(key);
-export const MARKET_HEADER = "x-market";
 
 export const categoryPath = (slug: string) => `/categories/${encodeURIComponent(slug)}`;
 

@@ -12,7 +12,7 @@ export async function connect({ apiUrl, adminKey, shopUrl, file = ".env.local" }
 
   const webhook = await admin.putWebhook(NAME, {
     url: `${shopUrl}/webhooks/stanchion`,
-    types: ["product.*", "category.*", "stock.*", "market.*"],
+    types: ["product.*", "category.*", "stock.*", "market.*", "locale.*"],
   });
   // Only a new webhook comes with its secret.
   const { secret } = webhook.secret ? webhook : await admin.rotateWebhookSecret(NAME, { overlap_seconds: 0 });

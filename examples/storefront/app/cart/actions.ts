@@ -5,7 +5,7 @@ import { redirect } from "next/navigation";
 import { etagOf, InsufficientStockError, type Line } from "stanchion-client";
 import { fitsInCookie, isValidLine, MAX_QUANTITY, priceLines, readCart, saveCart } from "@/lib/cart";
 import { getCurrency } from "@/lib/catalog";
-import { getMarket, localPath } from "@/lib/market";
+import { getMarket, localPath } from "@/lib/edition";
 import { closeSession, createSession } from "@/lib/payment-provider";
 import { stanchion } from "@/lib/stanchion";
 

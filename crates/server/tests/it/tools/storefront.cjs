@@ -377,7 +377,7 @@ async function shopAbroad() {
   for (const url of ["/ch", "/ch/products/desk", "/ch/cart", "/us/products/side-table"]) {
     assert.equal((await fetch(shopUrl + url)).status, 404, url);
   }
-  assert.match(await (await fetch(`${shopUrl}/products/desk`, { headers: { "x-market": "us" } })).text(), /€20\.00/);
+  assert.match(await (await fetch(`${shopUrl}/products/desk`, { headers: { "x-prefix": "/us" } })).text(), /€20\.00/);
   assert.equal((await fetch(`${shopUrl}/jp/categories/kitchen`)).url, `${shopUrl}/jp/categories/cooking`);
 
   await switchTo("Japan");
@@ -404,6 +404,78 @@ async function shopAbroad() {
   await shopper.press("Pay now");
   await shopper.sees("h1, .countries summary", "United States", "Thank you for your order");
   await shopper.finds(`/jp/orders/${path.basename(shopper.page.url())}`, ".total", "Total $35.00");
+}
+
+async function shopInGerman() {
+  const shopper = await Shopper.arrive();
+  const switchTo = async (menu, name, url) => {
+    await shopper.page.locator(`${menu} summary`).click();
+    await shopper.follow(name);
+    await shopper.page.waitForURL(shopUrl + url);
+  };
+  await admin.putLocale("de", { labels: { color: { label: "Farbe", values: { blue: "Blau" } } } });
+  await admin.modifyProduct("harbor-mug", () => ({ translations: { de: { name: "Hafenbecher" } } }));
+  await admin.updateCategory("Tables", { translations: { de: { name: "Tische" } } });
+  await eventsDelivered();
+  await shopper.finds("/", ".languages");
+  for (const url of ["/intl", "/intl/de", "/jp/de/products/desk", "/intl/de/sitemap.xml", "/jp/de-a1-a1/search"]) {
+    assert.equal((await fetch(shopUrl + url)).status, 404, url);
+  }
+
+  await admin.putLocale("de", { status: "public" }, { ifMatch: "*" });
+  await shopper.finds("/intl/de/search?q=becher", ".card .name", "Hafenbecher");
+  await shopper.finds("/search", ".languages a", "English", "Deutsch");
+  await shopper.follow("Blue 1");
+  await shopper.sees(".chips a", "Blue ×");
+  await switchTo(".languages", "Deutsch", "/intl/de/search?color=Blue");
+  await shopper.sees("[lang=de] header [href$=tables], .chips a, .card .name", "Tische", "Blau ×", "Hafenbecher");
+  await shopper.sees("details:has([aria-current=true]) :is(summary, [aria-current=true])", "Farbe", "Blau 1");
+  await shopper.audit();
+  await shopper.follow("Hafenbecher");
+  await shopper.sees("h1, legend, .offer [aria-current=true]", "Hafenbecher", "Farbe", "Blau", "size", "Small");
+  await shopper.sees("a:not([href^='/intl/de'], [href^='#'], .switch a)");
+  await admin.putLocale("de", { labels: { size: { values: { small: "Klein" } } } }, { ifMatch: "*" });
+  await shopper.finds("/intl/de/products/harbor-mug", ".offer [aria-current=true]", "Blau", "Klein");
+  await shopper.press("Add to cart");
+  await shopper.sees(".cart li a, .total", "Hafenbecher, Blau, Klein", "Total 11,50\u00a0€");
+
+  await switchTo(".countries", "Japan", "/jp/de");
+  await shopper.follow("Cart");
+  await shopper.checkOut();
+  await shopper.press("Pay now");
+  await shopper.sees("h1, .total", "Thank you for your order", "Total 1.955\u00a0¥");
+  // Untranslated products stay in the shop.
+  await shopper.finds("/jp/de/categories/tables?sort=price", "h1, .card .name", "Tische", "Side table", "Desk");
+  await switchTo(".languages", "English", "/jp/categories/tables?sort=price");
+  // This is how the page writes 3,400 yen, so it must not be read as 3.4.
+  await shopper.finds("/jp/de/categories/tables?price_max=3.400", ".toolbar p", "2 products");
+}
+
+async function crawlLanguages() {
+  const crawler = await Shopper.arrive({ javaScriptEnabled: false });
+  const read = async (url) => (await (await fetch(shopUrl + url)).text()).replaceAll(shopUrl, "");
+  const links = (selector) =>
+    crawler.page.locator(selector).evaluateAll((all) => all.map((link) => [link.hreflang || link.lang || link.rel, link.href]));
+  await admin.putLocale("de-CH", { status: "public" });
+  await crawler.finds("/jp/de-ch/products/harbor-mug", "[lang=de-CH] h1", "Hafenbecher");
+  for (const page of ["", "/products/harbor-mug", "/categories/tables?sort=price"]) {
+    const [en, de, swiss] = ["/jp", "/jp/de", "/jp/de-ch"].map((prefix) => shopUrl + prefix + page);
+    const languages = { en, de, "de-CH": swiss };
+    await crawler.page.goto(de);
+    const head = await links("head [rel=canonical], head [hreflang]");
+    assert.deepEqual(Object.fromEntries(head), { canonical: de, "x-default": en, ...languages });
+    assert.deepEqual(Object.fromEntries(await links(".languages a")), languages);
+  }
+  assert.equal((await fetch(`${shopUrl}/jp/de/categories/kitchen`)).url, `${shopUrl}/jp/de/categories/cooking`);
+
+  const robots = await read("/robots.txt");
+  assert.match(robots, /^Disallow: \/jp\/de\/cart$/m);
+  assert.deepEqual(robots.match(/(?<=Sitemap: ).*/g), ["/sitemap.xml", "/intl/de/sitemap.xml", "/intl/de-ch/sitemap.xml"]);
+  assert.match(await read("/intl/de/sitemap.xml"), /<loc>\/intl\/de\/products\/harbor-mug</);
+  assert.match(await read("/sitemap.xml"), /<loc>\/products\/harbor-mug</);
+
+  await admin.putLocale("de-CH", { status: "draft" }, { ifMatch: "*" });
+  await eventually(async () => assert.equal((await fetch(`${shopUrl}/jp/de-ch/products/harbor-mug`)).status, 404));
 }
 
 // Connecting again revokes the running shop's API key. From then on, a page loads only for as long as its data is cached.
@@ -452,6 +524,8 @@ async function main() {
     filterByRanges,
     followScheduledSale,
     shopAbroad,
+    shopInGerman,
+    crawlLanguages,
     connectAgain,
   ];
   for (const step of steps) {

@@ -3,16 +3,22 @@ import { permanentRedirect } from "next/navigation";
 import { Breadcrumbs } from "@/components/breadcrumbs";
 import { Link } from "@/components/link";
 import { Listing } from "@/components/listing";
+import { alternates } from "@/lib/alternates";
 import { getCategory, getMenu } from "@/lib/catalog";
+import { localPath } from "@/lib/edition";
 import { Filters } from "@/lib/filters";
-import { localPath } from "@/lib/market";
 import { categoryPath } from "@/lib/shop";
 
 type Props = PageProps<"/categories/[slug]">;
 
-export async function generateMetadata({ params }: Props): Promise<Metadata> {
+export async function generateMetadata({ params, searchParams }: Props): Promise<Metadata> {
   const category = await getCategory((await params).slug);
-  return { title: category.seo_title ?? category.name, description: category.seo_description ?? category.description };
+  const filters = new Filters(categoryPath(category.slug), await searchParams);
+  return {
+    title: category.seo_title ?? category.name,
+    description: category.seo_description ?? category.description,
+    alternates: await alternates(filters.url),
+  };
 }
 
 export default async function CategoryPage({ params, searchParams }: Props) {

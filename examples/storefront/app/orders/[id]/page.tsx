@@ -2,7 +2,7 @@
 import { notFound, redirect } from "next/navigation";
 import { Link } from "@/components/link";
 import { Receipt } from "@/components/price";
-import { localPath } from "@/lib/market";
+import { localPath } from "@/lib/edition";
 import { getSession } from "@/lib/payment-provider";
 import { stanchion } from "@/lib/stanchion";
 import { Refresh } from "./refresh";

@@ -3,7 +3,7 @@ import { refresh } from "next/cache";
 import { notFound, redirect } from "next/navigation";
 import { ActionForm } from "@/components/action-form";
 import { Receipt } from "@/components/price";
-import { localPath } from "@/lib/market";
+import { localPath } from "@/lib/edition";
 import { closeSession, getSession } from "@/lib/payment-provider";
 
 export const metadata = { title: "Payment" };

@@ -7,9 +7,11 @@ import { JsonLd } from "@/components/json-ld";
 import { Photo } from "@/components/photo";
 import { Price } from "@/components/price";
 import { Shelf } from "@/components/product-grid";
-import { getProduct, getRelated, getRestockDate } from "@/lib/catalog";
-import { localPath } from "@/lib/market";
-import { LOCALE, productPath, TIME_ZONE } from "@/lib/shop";
+import { alternates } from "@/lib/alternates";
+import { getDisplayLocale, getProduct, getRelated, getRestockDate } from "@/lib/catalog";
+import { localPath } from "@/lib/edition";
+import { type Labels, nameLabel, valueLabel } from "@/lib/labels";
+import { productPath, TIME_ZONE } from "@/lib/shop";
 import { mediaUrl } from "@/lib/stanchion";
 import { structuredData } from "./structured-data";
 import { imagesOf, OptionPicker, selectVariant } from "./variants";
@@ -17,14 +19,13 @@ import { imagesOf, OptionPicker, selectVariant } from "./variants";
 type Props = PageProps<"/products/[slug]">;
 
 const AVAILABILITY = { in_stock: "In stock", low: "Only a few left", backorder: "On backorder", sold_out: "Sold out" };
-const DATE = new Intl.DateTimeFormat(LOCALE, { dateStyle: "long", timeZone: TIME_ZONE });
 
 export async function generateMetadata({ params }: Props): Promise<Metadata> {
   const product = await getProduct((await params).slug);
   return {
     title: product.seo_title ?? product.name,
     description: product.seo_description ?? product.description,
-    alternates: { canonical: await localPath(productPath(product.slug)) },
+    alternates: await alternates(productPath(product.slug)),
     openGraph: { images: product.images.flatMap(({ url }) => (url ? mediaUrl(url) : [])) },
   };
 }
@@ -41,6 +42,7 @@ export default async function ProductPage({ params, searchParams }: Props) {
   // The product can be sold without recommendations or a restock date.
   const related = await getRelated(product.id).catch(console.error);
   const restockDate = variant.availability === "backorder" && (await getRestockDate(variant.sku).catch(console.error));
+  const dates = new Intl.DateTimeFormat(await getDisplayLocale(), { dateStyle: "long", timeZone: TIME_ZONE });
 
   return (
     <>
@@ -61,7 +63,7 @@ export default async function ProductPage({ params, searchParams }: Props) {
           ))}
           <p role="status" className={`availability ${variant.availability}`}>
             {AVAILABILITY[variant.availability]}
-            {restockDate ? `, expected on ${DATE.format(restockDate)}` : null}
+            {restockDate ? `, expected on ${dates.format(restockDate)}` : null}
           </p>
           <ActionForm action={addToCart} key={variant.sku}>
             <input type="hidden" name="sku" value={variant.sku} />
@@ -79,8 +81,8 @@ export default async function ProductPage({ params, searchParams }: Props) {
           <dl>
             {details.map(([name, value]) => (
               <div key={name} className="row">
-                <dt>{name.replaceAll("_", " ")}</dt>
-                <dd>{describe(value)}</dd>
+                <dt>{nameLabel(product.labels, name).replaceAll("_", " ")}</dt>
+                <dd>{describe(product.labels, name, value)}</dd>
               </div>
             ))}
           </dl>
@@ -91,7 +93,10 @@ export default async function ProductPage({ params, searchParams }: Props) {
   );
 }
 
-function describe(attribute: unknown) {
+function describe(labels: Labels, name: string, attribute: unknown) {
   if (typeof attribute === "boolean") return attribute ? "yes" : "no";
-  return [attribute].flat().join(", ");
+  return [attribute]
+    .flat()
+    .map((value) => valueLabel(labels, name, String(value)))
+    .join(", ");
 }

@@ -1,5 +1,6 @@
 import type { PageVariant, ProductPage } from "stanchion-client";
-import { localPath } from "@/lib/market";
+import { localPath } from "@/lib/edition";
+import { variantName } from "@/lib/labels";
 import { productPath } from "@/lib/shop";
 import { mediaUrl, shopUrl } from "@/lib/stanchion";
 import { imagesOf } from "./variants";
@@ -20,7 +21,7 @@ async function describeVariant(product: ProductPage, variant: PageVariant) {
   return {
     "@type": "Product",
     sku: variant.sku,
-    name: [product.name, ...Object.values(variant.options)].join(", "),
+    name: variantName(product.name, variant.options, product.labels),
     image: image && mediaUrl(image),
     offers: {
       "@type": "Offer",

@@ -2,6 +2,7 @@
 import { notFound } from "next/navigation";
 import type { PageVariant, ProductOption, ProductPage } from "stanchion-client";
 import { Link } from "@/components/link";
+import { nameLabel, valueLabel } from "@/lib/labels";
 import { productPath } from "@/lib/shop";
 
 const isAvailable = (variant: PageVariant) => variant.availability !== "sold_out";
@@ -22,19 +23,20 @@ export function OptionPicker({ product, option, current }: { product: ProductPag
   const kept = (variant: PageVariant) => product.options.filter(({ name }) => variant.options[name] === current.options[name]).length;
   return (
     <fieldset>
-      <legend>{option.name}</legend>
+      <legend>{nameLabel(product.labels, option.name)}</legend>
       <div className="chips">
         {option.values.map((value) => {
           // Not every combination exists, so go to the variant that keeps the most of the other choices.
           const [target] = product.variants.filter((variant) => variant.options[option.name] === value).sort((a, b) => kept(b) - kept(a));
           if (!target) return null;
+          const label = valueLabel(product.labels, option.name, value);
           return (
             <Link key={value} href={productPath(product.slug, target.sku)} aria-current={target === current} replace scroll={false}>
               {isAvailable(target) ? (
-                value
+                label
               ) : (
                 <s>
-                  {value}
+                  {label}
                   <span className="visually-hidden"> (sold out)</span>
                 </s>
               )}

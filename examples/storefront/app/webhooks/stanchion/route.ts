@@ -27,7 +27,7 @@ function affectedTags(event: WebhookEvent): string[] {
       return [tags.lists, ...slugs.map(tags.product)];
     }
     default:
-      // A category appears on many pages, a market's rate changes all its prices, and after `feed.gap` anything may have changed.
+      // A category, a market's rate and a locale's labels each affect many pages, and after `feed.gap` anything may have changed.
       return [tags.all];
   }
 }
