@@ -18,8 +18,9 @@ http = httpx.Client(timeout=60)
 class Faults:
     """A URL of the proxy with its own faults; see proxy.mjs."""
 
-    def __init__(self, match, *faults, lease=None):
-        self.url = http.post(f"{os.environ['PROXY']}/plans", json={"match": match, "faults": faults, "lease": lease}).json()["url"]
+    def __init__(self, match, *faults, lease=None, repeat=False):
+        plan = {"match": match, "faults": faults, "lease": lease, "repeat": repeat}
+        self.url = http.post(f"{os.environ['PROXY']}/plans", json=plan).json()["url"]
 
     def seen(self):
         return http.get(self.url).json()

@@ -13,8 +13,10 @@
 //   [STATUS, HEADERS, BODY]         the server does not see the request, and the client gets this response
 //
 // With "lease": SECONDS in the plan, claims report that lease instead of the real one. A worker then sends frequent heartbeats, but does
-// not lose its job if the machine stalls.
+// not lose its job if the machine stalls. With "repeat": true, the server gets each matching request twice, and the client gets the second
+// response.
 
+import { once } from "node:events";
 import { createServer, request as forward } from "node:http";
 import { buffer } from "node:stream/consumers";
 
@@ -27,12 +29,18 @@ async function handle(request, response) {
     return response.end(JSON.stringify({ url: `${url}/${plans.push({ ...JSON.parse(body), seen: [] }) - 1}` }));
   }
   const [, number, path] = /^\/(\d+)(.*)$/.exec(request.url);
-  const { match, faults, lease, seen } = plans[number];
+  const { match, faults, lease, repeat, seen } = plans[number];
   if (!path) return response.end(JSON.stringify(seen));
+  const options = { method: request.method, headers: request.headers, agent: false };
   let fault = "pass";
   if (new RegExp(match).test(`${request.method} ${path}`)) {
     seen.push({ path, key: request.headers["idempotency-key"], body: body.toString(), ms: performance.now() });
     fault = faults.shift() ?? "pass";
+    if (repeat) {
+      const first = forward(process.env.BASE + path, options).end(body);
+      const [ignored] = await once(first, "response");
+      await buffer(ignored);
+    }
   }
   if (Array.isArray(fault)) return response.writeHead(fault[0], fault[1]).end(fault[2]);
   if (fault === "moved") return response.writeHead(301, { location: "https://moved.example/" }).end();
@@ -42,7 +50,7 @@ async function handle(request, response) {
     return response.end(JSON.stringify({ type: `/problems/${TYPES[status]}`, title: "Refused by the proxy", status: Number(status) }));
   }
   const upstream = await new Promise((resolve, reject) => {
-    const sent = forward(process.env.BASE + path, { method: request.method, headers: request.headers, agent: false }, resolve);
+    const sent = forward(process.env.BASE + path, options, resolve);
     if (fault !== "break") return sent.on("error", reject).end(body);
     sent.removeHeader("content-length");
     sent.setHeader("transfer-encoding", "chunked");
