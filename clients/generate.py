@@ -4,6 +4,7 @@ The types come from openapi-typescript and datamodel-code-generator. This script
 the route and says how it may be retried. With `--check`, it changes nothing and fails if a file is out of date.
 """
 
+import copy
 import json
 import re
 import subprocess
@@ -28,7 +29,7 @@ EXACT = {"claim_jobs", "get_job", "list_jobs"}
 LINES = {"count_stock": ("CountLine", "CountReport"), "import_catalog": ("ImportLine", "ImportReport")}
 # Responses that a route accepts as its body. Python must name them, because a `TypedDict` with required keys does not match one with
 # optional keys.
-ECHOES = {"put_product": ["Product", "ProductPage"], "put_variant": ["Variant"], "put_market": ["Market"]}
+ECHOES = {"put_product": ["Product", "ProductPage"], "put_variant": ["Variant"], "put_market": ["Market"], "put_locale": ["Locale"]}
 
 Json = dict[str, Any]
 
@@ -54,14 +55,31 @@ def add_reports(schemas: Json) -> None:
         }
 
 
+def split_translations(document: Json) -> None:
+    """The translators' routes speak JSON and CSV, but a method has one type. So the files get their own, under a path with a fragment."""
+    paths = document["paths"]
+    rows = paths["/v1/translations"]
+    files = paths["/v1/translations#csv"] = copy.deepcopy(rows)
+    rows["get"]["parameters"] = [parameter for parameter in rows["get"]["parameters"] if parameter["name"] != "format"]
+    rows["post"]["requestBody"]["content"].pop("application/octet-stream", None)
+
+    file = {"content": {"application/octet-stream": {}}}
+    filters = [parameter for parameter in rows["get"]["parameters"] if parameter["name"] not in ("limit", "cursor")]
+    csv = {"name": "format", "in": "query", "required": True, "schema": {"type": "string", "enum": ["csv"]}}
+    files["get"].update(operationId="export_translations", summary="Download the translators' CSV", parameters=[*filters, csv])
+    files["get"]["responses"]["200"].update(file)
+    files["post"].update(operationId="import_translations", summary="Upload the translators' CSV", requestBody=file)
+    document["x-repeatable"].append("import_translations")
+
+
 class Operation:
     """The facts about an operation that both languages need."""
 
     def __init__(self, method: str, path: str, operation: Json, document: Json) -> None:
         schemas = document["components"]["schemas"]
         self.id: str = operation["operationId"]
-        self.method, self.path = method.upper(), path
-        self.text = f"{operation['summary']} (`{self.method} {path}`).\n\n{operation.get('description', '')}".strip()
+        self.method, self.path = method.upper(), path.partition("#")[0]
+        self.text = f"{operation['summary']} (`{self.method} {self.path}`).\n\n{operation.get('description', '')}".strip()
         parameters = operation.get("parameters", [])
         self.arguments = re.findall(r"{(\w+)}", path)
         self.query = [parameter for parameter in parameters if parameter["in"] == "query"]
@@ -249,6 +267,7 @@ def files(directory: Path) -> dict[str, str]:
     add_reports(schemas)
     add_events(schemas)
     split_changes(schemas)
+    split_translations(document)
     extended = directory / DOCUMENT.name
     extended.write_text(json.dumps(document, ensure_ascii=False), "utf-8")
     operations = [Operation(method, path, each, document) for path, item in document["paths"].items() for method, each in item.items()]

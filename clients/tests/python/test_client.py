@@ -629,3 +629,25 @@ def test_a_markets_price_is_converted_modified_and_removed(connect, stocked):
     client.modify_variant(variant_id, lambda variant: {"markets": {market: None}})
     client.put_market(market, {**created, "rate": "170"}, if_match=etag_of(created))
     assert price() == 170
+
+
+def test_a_product_is_translated_by_a_patch_a_row_and_a_file(connect, direct, stocked):
+    client = connect()
+    id, _ = stocked(attributes={"color": "Red"})
+    # Both clients run this on one server, and a locale cannot be deleted.
+    locale = "fr" if isinstance(client, Stanchion) else "es"
+    created = client.put_locale(locale, {})
+    labels = {"color": {"label": "Couleur", "values": {"Red": "Rouge"}}}
+    client.put_locale(locale, {**created, "labels": labels}, if_match=etag_of(created))
+
+    [row] = [row for row in client.iterate_translations(locale=locale, state=["missing"], type=["product"]) if row["id"] == id]
+    assert client.save_translations({"items": [{**row, "translation": "Lampe"}]})["saved"] == 1
+    client.modify_product(id, lambda product: {"translations": {locale: {"name": product["translations"][locale]["name"] + " rouge"}}})
+    view = client.get_product(id, locale=locale)
+    assert (view["name"], view["labels"]) == ("Lampe rouge", labels)
+    failure(api.ValidationError, client.put_product, id, view, if_match="*")
+
+    client.modify_product(id, lambda product: {"name": "Big lamp"})
+    file = direct.export_translations(locale=locale, state=["outdated"], format="csv").read().decode()
+    assert client.import_translations(file.replace("Lampe rouge,,", "Lampe rouge,Grande lampe,"))["saved"] == 1
+    assert client.get_product(id, locale=locale)["name"] == "Grande lampe"

@@ -558,3 +558,27 @@ test("a market's price is converted, modified and removed", async () => {
   await direct.putMarket(market, { ...created, rate: "170" }, { ifMatch: etagOf(created) });
   assert.equal(await price(), 170);
 });
+
+test("a product is translated by a patch, a row and a file", async () => {
+  const { id } = await stocked();
+  const locale = "fr";
+  const created = await direct.putLocale(locale, {});
+  const labels = { color: { label: "Couleur", values: { Red: "Rouge" } } };
+  await direct.putLocale(locale, { ...created, labels }, { ifMatch: etagOf(created) });
+
+  for await (const row of direct.iterateTranslations({ locale, state: ["missing"], type: ["product"] })) {
+    if (row.id === id) await direct.saveTranslations({ items: [{ ...row, translation: "Lampe" }] });
+  }
+  await direct.modifyProduct(id, ({ translations }) => ({
+    attributes: { color: "Red" },
+    translations: { fr: { name: `${translations?.fr.name} rouge` } },
+  }));
+  const view = await direct.getProduct(id, { locale });
+  assert.deepEqual([view.name, view.labels], ["Lampe rouge", labels]);
+  await failure(api.ValidationError, direct.putProduct(id, view, { ifMatch: "*" }));
+
+  await direct.modifyProduct(id, () => ({ name: "Big lamp" }));
+  const file = await (await direct.exportTranslations({ locale, state: ["outdated"], format: "csv" })).text();
+  assert.equal((await direct.importTranslations(file.replace("Lampe rouge,,", "Lampe rouge,Grande lampe,"))).saved, 1);
+  assert.equal((await direct.getProduct(id, { locale })).name, "Grande lampe");
+});

@@ -37,7 +37,7 @@ export class Stanchion extends Operations {
   /**
    * Reads a product by its id or slug, and applies the patch that `change` returns. If the product's own fields or a variant that the
    * patch changes were edited in between, it starts again, up to eight times. After a lost response it throws an `UnknownOutcomeError`,
-   * because starting again could apply the change twice. It reads with `details`, so `change` sees each variant's `markets`.
+   * because starting again could apply the change twice. It reads with `details`, so `change` sees `translations` and `markets`.
    */
   modifyProduct(product: string, change: Change<ProductPage, ProductPatch>, options?: RequestOptions): Promise<Product> {
     const write = (current: ProductPage, patch: ProductPatch) =>

@@ -42,7 +42,7 @@ class Stanchion(Operations):
 
         If the product's own fields or a variant that the patch changes were edited in between, start again, up to eight times. After a
         lost response it raises `UnknownOutcomeError`, because starting again could apply the change twice. It reads with `details`, so
-        `change` sees each variant's `markets`.
+        `change` sees `translations` and `markets`.
         """
         return _modify(
             lambda: self.get_product(product, details=True, **_fresh(options)),
