@@ -215,9 +215,14 @@ impl Collector {
             } else {
                 ENDING
             };
+            // `Öl`, which is oil in German and beer in Swedish, is too common a first part to miss.
+            let first_part = match &word.written {
+                Some(written) if written.starts_with("Öl") || written.starts_with("öl") => 2,
+                _ => MIN_PART,
+            };
             let forms = self.language.forms(&word.text).into_iter();
             for form in forms.chain(written_stem(self.language, word)) {
-                let end: String = form.chars().skip(MIN_PART).collect();
+                let end: String = form.chars().skip(first_part).collect();
                 ending(mark, &end).iter().for_each(|term| self.add(term));
             }
         }

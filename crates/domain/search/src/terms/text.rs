@@ -105,9 +105,9 @@ impl Analyzer {
             if is_in_code(&all, at) {
                 wanted.correctable.clear();
             }
-            let synonyms = self.synonyms_at(&all, at);
-            wanted.has_synonyms = !synonyms.is_empty();
-            wanted.phrases.extend(synonyms);
+            for synonym in self.synonyms_at(&all, at) {
+                wanted.add_synonym(synonym, self.language);
+            }
             words.push((at, wanted));
             if words.len() == MAX_WORDS {
                 break;
@@ -145,7 +145,7 @@ impl Analyzer {
     }
 
     /// Returns the synonyms of each phrase of the text that includes the word `at`.
-    fn synonyms_at(&self, words: &[Word], at: usize) -> Vec<Vec<Vec<String>>> {
+    fn synonyms_at(&self, words: &[Word], at: usize) -> Vec<&Vec<String>> {
         let near = at.saturating_sub(MAX_WORDS)..words.len().min(at + MAX_WORDS);
         let stems = |word: &Word| self.language.forms(&word.text);
         let forms: Vec<_> = if self.synonyms.is_empty() {
@@ -153,11 +153,7 @@ impl Analyzer {
         } else {
             words[near.clone()].iter().map(stems).collect()
         };
-        let phrases = self.synonyms.around(&forms, at - near.start).into_iter();
-        let terms = |word: &String| with_derived(self.language.forms(word));
-        phrases
-            .map(|phrase| phrase.iter().map(terms).collect())
-            .collect()
+        self.synonyms.around(&forms, at - near.start)
     }
 }
 
@@ -255,6 +251,21 @@ fn selectivity(word: &Word) -> (bool, usize) {
 }
 
 impl Wanted {
+    fn add_synonym(&mut self, phrase: &[String], language: Language) {
+        self.has_synonyms = true;
+        let terms = |word: &String| with_derived(language.forms(word));
+        self.phrases.push(phrase.iter().map(terms).collect());
+        // If a `Couch` is a `Sofa`, so is an "Ecksofa".
+        if let [word] = phrase
+            && language.joins_nouns()
+            && !language.is_stop_word(word)
+        {
+            let forms = language.forms(word);
+            self.endings
+                .extend(forms.iter().flat_map(|form| wanted_endings(form)));
+        }
+    }
+
     /// Turns `s24` into `s24+`, which can also be written as `S24 Plus`.
     fn require_suffix(&mut self, suffix: &str) {
         for terms in [&mut self.exact, &mut self.forms, &mut self.joined] {

@@ -21,6 +21,7 @@ fn parts_of_compounds_are_found_with_a_typo_or_in_the_plural() {
         product(3, "3", "Suppenschüssel", ""),
         product(4, "4", "Bremsbelagsatz", ""),
         product(5, "5", "Kinderrutsche mit Trinkflasche und Schalthebel", ""),
+        product(7, "7", "Ölgemälde", ""),
         draft(product(6, "6", "Wandspiegel", "")),
     ];
     let index = index_in("de", &products);
@@ -29,6 +30,7 @@ fn parts_of_compounds_are_found_with_a_typo_or_in_the_plural() {
         ("schrnak", "2"),
         ("schüsel", "3"),
         ("bremsbeläge", "4"),
+        ("gemälden", "7"),
     ] {
         assert_eq!(hits(&index, text), sku, "{text}");
     }
