@@ -806,7 +806,7 @@ class Operations(Transport):
         return cast("types.Locale", self._send(Route("GET", f"/v1/locales/{segment(tag)}", "safe", "json"), options))
 
     def put_locale(
-        self, tag: str, body: types.LocaleInput, *, if_match: str | None = None, **options: Unpack[RequestOptions]
+        self, tag: str, body: types.LocaleInput | types.Locale, *, if_match: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.Locale:
         """Create or update a locale (`PUT /v1/locales/{tag}`).
 
@@ -1992,7 +1992,6 @@ class Operations(Transport):
         locale: str,
         state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
         type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
-        format: Literal["json", "csv"] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -2012,7 +2011,7 @@ class Operations(Transport):
                     "/v1/translations",
                     "safe",
                     "json",
-                    query={"locale": locale, "state": state, "type": type, "format": format, "limit": limit, "cursor": cursor},
+                    query={"locale": locale, "state": state, "type": type, "limit": limit, "cursor": cursor},
                 ),
                 options,
             ),
@@ -2024,19 +2023,18 @@ class Operations(Transport):
         locale: str,
         state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
         type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
-        format: Literal["json", "csv"] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> Iterator[types.TranslationRow]:
         """Iterate over the items of all pages of `list_translations`."""
         while True:
-            page = self.list_translations(locale=locale, state=state, type=type, format=format, limit=limit, cursor=cursor, **options)
+            page = self.list_translations(locale=locale, state=state, type=type, limit=limit, cursor=cursor, **options)
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
                 return
 
-    def save_translations(self, body: bytes | str, **options: Unpack[RequestOptions]) -> types.TranslationReport:
+    def save_translations(self, body: types.TranslationsInput, **options: Unpack[RequestOptions]) -> types.TranslationReport:
         """Save translations (`POST /v1/translations`).
 
         Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or
@@ -2044,7 +2042,7 @@ class Operations(Transport):
 
         A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved,
         but remains outdated. Repeating a request is harmless."""
-        return cast("types.TranslationReport", self._send(Route("POST", "/v1/translations", "safe", "json", file=body), options))
+        return cast("types.TranslationReport", self._send(Route("POST", "/v1/translations", "safe", "json", body=body), options))
 
     def list_variants(
         self,
@@ -2277,6 +2275,42 @@ class Operations(Transport):
         Sends one `webhook.test` event and returns the result, even if the receiver fails. The event is not retried. You also need
         the scopes for the event types, and `ops` if the webhook is defined in the configuration."""
         return cast("types.DeliveryAttempt", self._send(Route("POST", f"/v1/webhooks/{segment(name)}/test", "never", "json"), options))
+
+    def export_translations(
+        self,
+        *,
+        locale: str,
+        state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
+        type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        format: Literal["csv"],
+        **options: Unpack[RequestOptions],
+    ) -> httpx.Response:
+        """Download the translators' CSV (`GET /v1/translations`).
+
+        Each row has an original text and its translation in one locale. Archived products are left out. A request reads at most
+        5,000 products, so follow `next_cursor` even if a page is empty.
+
+        With `format=csv`, the response is a file with all rows and an empty column `translation`. If the database fails during the
+        download, the connection is closed."""
+        return cast(
+            "httpx.Response",
+            self._send(
+                Route(
+                    "GET", "/v1/translations", "safe", "stream", query={"locale": locale, "state": state, "type": type, "format": format}
+                ),
+                options,
+            ),
+        )
+
+    def import_translations(self, body: bytes | str, **options: Unpack[RequestOptions]) -> types.TranslationReport:
+        """Upload the translators' CSV (`POST /v1/translations`).
+
+        Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or
+        rejected on its own, so check `rejected` in the response. A damaged file is refused as a whole.
+
+        A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved,
+        but remains outdated. Repeating a request is harmless."""
+        return cast("types.TranslationReport", self._send(Route("POST", "/v1/translations", "safe", "json", file=body), options))
 
 
 class AsyncOperations(AsyncTransport):
@@ -3098,7 +3132,7 @@ class AsyncOperations(AsyncTransport):
         return cast("types.Locale", await self._send(Route("GET", f"/v1/locales/{segment(tag)}", "safe", "json"), options))
 
     async def put_locale(
-        self, tag: str, body: types.LocaleInput, *, if_match: str | None = None, **options: Unpack[RequestOptions]
+        self, tag: str, body: types.LocaleInput | types.Locale, *, if_match: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.Locale:
         """Create or update a locale (`PUT /v1/locales/{tag}`).
 
@@ -4318,7 +4352,6 @@ class AsyncOperations(AsyncTransport):
         locale: str,
         state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
         type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
-        format: Literal["json", "csv"] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -4338,7 +4371,7 @@ class AsyncOperations(AsyncTransport):
                     "/v1/translations",
                     "safe",
                     "json",
-                    query={"locale": locale, "state": state, "type": type, "format": format, "limit": limit, "cursor": cursor},
+                    query={"locale": locale, "state": state, "type": type, "limit": limit, "cursor": cursor},
                 ),
                 options,
             ),
@@ -4350,20 +4383,19 @@ class AsyncOperations(AsyncTransport):
         locale: str,
         state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
         type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
-        format: Literal["json", "csv"] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> AsyncIterator[types.TranslationRow]:
         """Iterate over the items of all pages of `list_translations`."""
         while True:
-            page = await self.list_translations(locale=locale, state=state, type=type, format=format, limit=limit, cursor=cursor, **options)
+            page = await self.list_translations(locale=locale, state=state, type=type, limit=limit, cursor=cursor, **options)
             for item in page["items"]:
                 yield item
             if (cursor := page.get("next_cursor")) is None:
                 return
 
-    async def save_translations(self, body: bytes | str, **options: Unpack[RequestOptions]) -> types.TranslationReport:
+    async def save_translations(self, body: types.TranslationsInput, **options: Unpack[RequestOptions]) -> types.TranslationReport:
         """Save translations (`POST /v1/translations`).
 
         Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or
@@ -4371,7 +4403,7 @@ class AsyncOperations(AsyncTransport):
 
         A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved,
         but remains outdated. Repeating a request is harmless."""
-        return cast("types.TranslationReport", await self._send(Route("POST", "/v1/translations", "safe", "json", file=body), options))
+        return cast("types.TranslationReport", await self._send(Route("POST", "/v1/translations", "safe", "json", body=body), options))
 
     async def list_variants(
         self,
@@ -4613,3 +4645,39 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.DeliveryAttempt", await self._send(Route("POST", f"/v1/webhooks/{segment(name)}/test", "never", "json"), options)
         )
+
+    async def export_translations(
+        self,
+        *,
+        locale: str,
+        state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
+        type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        format: Literal["csv"],
+        **options: Unpack[RequestOptions],
+    ) -> httpx.Response:
+        """Download the translators' CSV (`GET /v1/translations`).
+
+        Each row has an original text and its translation in one locale. Archived products are left out. A request reads at most
+        5,000 products, so follow `next_cursor` even if a page is empty.
+
+        With `format=csv`, the response is a file with all rows and an empty column `translation`. If the database fails during the
+        download, the connection is closed."""
+        return cast(
+            "httpx.Response",
+            await self._send(
+                Route(
+                    "GET", "/v1/translations", "safe", "stream", query={"locale": locale, "state": state, "type": type, "format": format}
+                ),
+                options,
+            ),
+        )
+
+    async def import_translations(self, body: bytes | str, **options: Unpack[RequestOptions]) -> types.TranslationReport:
+        """Upload the translators' CSV (`POST /v1/translations`).
+
+        Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or
+        rejected on its own, so check `rejected` in the response. A damaged file is refused as a whole.
+
+        A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved,
+        but remains outdated. Repeating a request is harmless."""
+        return cast("types.TranslationReport", await self._send(Route("POST", "/v1/translations", "safe", "json", file=body), options))

@@ -1732,13 +1732,7 @@ export class Operations extends Transport {
    */
   listTranslations(options: RequestOptions & Query<"list_translations">): Promise<schema.TranslationPage> {
     return this.send(
-      {
-        method: "GET",
-        path: `/v1/translations`,
-        retry: "safe",
-        returns: "json",
-        options: ["locale", "state", "type", "format", "limit", "cursor"],
-      },
+      { method: "GET", path: `/v1/translations`, retry: "safe", returns: "json", options: ["locale", "state", "type", "limit", "cursor"] },
       options,
     );
   }
@@ -1757,8 +1751,8 @@ export class Operations extends Transport {
    * A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved, but
    * remains outdated. Repeating a request is harmless.
    */
-  saveTranslations(body: FileBody, options?: RequestOptions): Promise<schema.TranslationReport> {
-    return this.send({ method: "POST", path: `/v1/translations`, retry: "safe", returns: "json", file: body }, options);
+  saveTranslations(body: schema.TranslationsInput, options?: RequestOptions): Promise<schema.TranslationReport> {
+    return this.send({ method: "POST", path: `/v1/translations`, retry: "safe", returns: "json", body }, options);
   }
 
   /**
@@ -1975,5 +1969,34 @@ export class Operations extends Transport {
    */
   testWebhook(name: string, options?: RequestOptions): Promise<schema.DeliveryAttempt> {
     return this.send({ method: "POST", path: `/v1/webhooks/${segment(name)}/test`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
+   * Download the translators' CSV (`GET /v1/translations`).
+   *
+   * Each row has an original text and its translation in one locale. Archived products are left out. A request reads at most 5,000
+   * products, so follow `next_cursor` even if a page is empty.
+   *
+   * With `format=csv`, the response is a file with all rows and an empty column `translation`. If the database fails during the
+   * download, the connection is closed.
+   */
+  exportTranslations(options: RequestOptions & Query<"export_translations">): Promise<Response> {
+    return this.send(
+      { method: "GET", path: `/v1/translations`, retry: "safe", returns: "stream", options: ["locale", "state", "type", "format"] },
+      options,
+    );
+  }
+
+  /**
+   * Upload the translators' CSV (`POST /v1/translations`).
+   *
+   * Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or
+   * rejected on its own, so check `rejected` in the response. A damaged file is refused as a whole.
+   *
+   * A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved, but
+   * remains outdated. Repeating a request is harmless.
+   */
+  importTranslations(body: FileBody, options?: RequestOptions): Promise<schema.TranslationReport> {
+    return this.send({ method: "POST", path: `/v1/translations`, retry: "safe", returns: "json", file: body }, options);
   }
 }
