@@ -126,8 +126,9 @@ impl Background {
                 delay = (delay * 2).min(MAX_DELAY);
             }
         };
-        self.tasks
-            .spawn(supervise.instrument(tracing::info_span!("background", task = name)));
+        self.tasks.spawn(
+            supervise.instrument(tracing::info_span!(parent: None, "background", task = name)),
+        );
     }
 
     /// Starts a task that watches the token itself, so that it can finish its work after a stop. It is not restarted.
