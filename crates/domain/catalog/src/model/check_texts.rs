@@ -46,15 +46,17 @@ impl Texts {
         }
         self.description = (!text.is_empty() || self.description_html.is_some()).then_some(text);
         for (pointer, line, max_length) in [
-            ("/name", &self.name, MAX_NAME),
-            ("/seo_title", &self.seo_title, MAX_NAME),
+            ("/name", &mut self.name, MAX_NAME),
+            ("/seo_title", &mut self.seo_title, MAX_NAME),
             (
                 "/seo_description",
-                &self.seo_description,
+                &mut self.seo_description,
                 MAX_SEO_DESCRIPTION,
             ),
         ] {
             if let Some(line) = line {
+                // Translation services often leave a space at the end, which is no reason to reject a product.
+                *line = line.trim().to_owned();
                 check_line(&mut errors, pointer, line, max_length);
             }
         }

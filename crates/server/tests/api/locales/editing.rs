@@ -100,6 +100,20 @@ async fn invalid_translations_are_all_named_and_change_nothing() {
 }
 
 #[tokio::test]
+async fn spaces_around_a_translated_name_are_removed() {
+    let shop = start().await;
+    for path in [LAMP, LAMPS] {
+        translate(&shop, path, json!({"fr": {"name": "Lanterne "}}))
+            .ok()
+            .await;
+        assert_eq!(stored(&shop, path).await["fr"]["name"], "Lanterne");
+        translate(&shop, path, json!({"fr": {"name": " "}}))
+            .invalid_at("/translations/fr/name")
+            .await;
+    }
+}
+
+#[tokio::test]
 async fn a_translated_description_is_sanitized_and_its_forms_go_together() {
     let shop = start().await;
     let french = json!({"fr": {"description_html": "<p onclick='steal()'>Vive</p><script>steal()</script>"}});
