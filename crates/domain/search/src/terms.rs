@@ -18,7 +18,7 @@ pub use alphabet::alphabetical_key;
 pub use language::Language;
 pub(crate) use order::NaturalKey;
 pub use synonyms::Synonyms;
-pub(crate) use text::{Wanted, possible_codes};
+pub(crate) use text::{Parts, Wanted, possible_codes};
 use words::{Gap, Word, add_written_words, fold, join, split};
 
 /// Mark of a form that is not written in the text, so that it matches neither exactly nor by its start. No word contains it.

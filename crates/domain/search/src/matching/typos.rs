@@ -100,6 +100,14 @@ impl Corrector<'_> {
         if let Some(last_part) = self.closest_last_part(word)? {
             return Ok(Some(last_part));
         }
+        if let Some(completion) = self.complete_misspelled(word)? {
+            return Ok(Some(completion));
+        }
+        self.closest_first_part(word)
+    }
+
+    /// Completes a word that has a typo and is still being typed.
+    fn complete_misspelled(&self, word: &Word) -> Result<Option<Correction>, SearchError> {
         let typo = &word.wanted.text;
         if !word.wanted.is_last || typo.chars().count() < MEDIUM {
             return Ok(None);
@@ -143,22 +151,21 @@ impl Corrector<'_> {
         };
         let analyzer = &self.index.analyzer;
         let closest = analyzer.synonyms.first_words().filter(is_close).min();
-        closest.map_or(Ok(None), |text| self.look_up(text))
+        closest.map_or(Ok(None), |text| self.look_up(text, Tier::Label))
     }
 
     /// Corrects a word to the last part of a compound, because a shop that sells a "Barhocker" may never write `Hocker` by itself.
     ///
     /// The index does not know where that part begins. It must therefore be long and keep the word's first letter, or `tasche` would find
-    /// the `tsche` of "Rutsche" and the `asche` of "Flasche".
+    /// the `tsche` of "Rutsche" and the `asche` of "Flasche". A [slip](is_slip) is also corrected to a shorter part.
     fn closest_last_part(&self, word: &Word) -> Result<Option<Correction>, SearchError> {
         let typo = &word.wanted.text;
-        let may_be_part = !word.wanted.endings.is_empty() && typo.chars().count() + 1 >= MEDIUM;
-        let Some(wanted) = ending(ENDING, typo).filter(|_| may_be_part) else {
+        let Some(wanted) = ending(ENDING, typo).filter(|_| may_be_part(word)) else {
             return Ok(None);
         };
         let is_close = |part: &&str| {
             part.chars().next() == typo.chars().next()
-                && part.chars().count() >= MEDIUM
+                && (part.chars().count() >= MEDIUM || is_slip(typo, part))
                 && edits(typo, part) == 1
         };
         let query = FuzzyTermQuery::new_prefix(term(&wanted), 1, true);
@@ -168,17 +175,41 @@ impl Corrector<'_> {
             let ends = compound.char_indices().map(|(at, _)| &compound[at..]);
             parts.extend(ends.filter(is_close).map(str::to_owned));
         }
+        self.choose_part(&parts, Tier::Label)
+    }
+
+    /// Corrects a [slip](is_slip) in the first part of a compound: `kisen` finds a "Kissenbezug".
+    fn closest_first_part(&self, word: &Word) -> Result<Option<Correction>, SearchError> {
+        if !may_be_part(word) {
+            return Ok(None);
+        }
+        let typo = &word.wanted.text;
+        let query = FuzzyTermQuery::new_prefix(term(typo), 1, true);
+        let mut parts = BTreeSet::new();
+        for compound in self.index.similar_terms("", &query)? {
+            let starts = compound.char_indices().map(|(at, _)| &compound[..at]);
+            parts.extend(starts.filter(|part| is_slip(typo, part)).map(str::to_owned));
+        }
+        self.choose_part(&parts, Tier::LabelPrefix)
+    }
+
+    /// Chooses the part of a compound that is most common in the context.
+    fn choose_part(
+        &self,
+        parts: &BTreeSet<String>,
+        tier: Tier,
+    ) -> Result<Option<Correction>, SearchError> {
         let mut corrections = Vec::new();
-        for part in &parts {
-            corrections.extend(self.look_up(part)?);
+        for part in parts {
+            corrections.extend(self.look_up(part, tier)?);
         }
         Ok(corrections
             .into_iter()
             .max_by_key(|correction| correction.docs.intersection_count(&self.context)))
     }
 
-    /// Returns `text` as a correction, if a search for it finds a visible product by its name or a label.
-    fn look_up(&self, text: &str) -> Result<Option<Correction>, SearchError> {
+    /// Returns `text` as a correction, if a search for it finds a visible product in `tier` or a better one.
+    fn look_up(&self, text: &str, tier: Tier) -> Result<Option<Correction>, SearchError> {
         let Some(wanted) = self
             .index
             .analyzer
@@ -189,7 +220,7 @@ impl Corrector<'_> {
             return Ok(None);
         };
         let word = Word::find(self.index, wanted, self.visible)?;
-        let docs = word.up_to(Tier::Label).clone();
+        let docs = word.up_to(tier).clone();
         let text = word.wanted.text;
         Ok((!docs.is_clear()).then_some(Correction { text, docs }))
     }
@@ -271,6 +302,28 @@ fn edits(typo: &str, word: &str) -> usize {
     };
     let is_by_ear = typo.chars().count() >= MEDIUM && SOUND_ALIKE.iter().any(starts_both);
     osa_distance(typo, word) + usize::from(is_rhyme && !is_by_ear)
+}
+
+/// Whether a word may be corrected to a part of a compound.
+fn may_be_part(word: &Word) -> bool {
+    !word.wanted.endings.is_empty() && word.wanted.text.chars().count() > SHORT
+}
+
+/// Whether `typo` is `part` with two letters swapped, or with a double letter for a single one or the reverse. Unlike other edits, these
+/// rarely give another word, except in the shortest parts: `lied` is not the `leid` of "Kleid".
+fn is_slip(typo: &str, part: &str) -> bool {
+    let [mut typed, mut meant] = [typo, part].map(|text| text.chars().collect::<Vec<_>>());
+    if meant.len() <= SHORT || edits(typo, part) != 1 {
+        return false;
+    }
+    if typed.len() == meant.len() {
+        typed.sort_unstable();
+        meant.sort_unstable();
+    } else {
+        typed.dedup();
+        meant.dedup();
+    }
+    typed == meant
 }
 
 /// Whether `typo` is the start of `word` with one edit. Its last letter must be right, or `curtain` would become `curtailed`.

@@ -5,7 +5,7 @@ use tantivy::schema::Field;
 use crate::model::{Scope, SearchError};
 use crate::schema::FIELDS;
 use crate::snapshot::{Docs, Snapshot};
-use crate::terms::Wanted;
+use crate::terms::{Parts, Wanted};
 
 /// The ways to contain a word, best first.
 #[derive(Clone, Copy)]
@@ -66,6 +66,7 @@ impl Word {
                 tiers[Tier::DescriptionPrefix as usize] = prefixed(FIELDS.description)?;
             }
         }
+        add_parts_in_other_compounds(index, &wanted, &mut tiers)?;
         let mut better = &Docs::new();
         for tier in &mut tiers {
             tier.intersect_with(visible);
@@ -187,7 +188,11 @@ fn find_unabridged<const N: usize>(
         for terms in phrase {
             let mut with_part = index.none();
             for (docs, field) in with_phrase.iter_mut().zip(fields) {
-                with_part.union_with(&index.with_any(field, terms)?);
+                let mut in_field = index.with_any(field, terms)?;
+                if field == FIELDS.description && !in_field.is_clear() {
+                    remove_mentions(index, wanted, terms, visible, &mut in_field)?;
+                }
+                with_part.union_with(&in_field);
                 docs.intersect_with(&with_part);
             }
             if with_part.is_clear() {
@@ -201,15 +206,69 @@ fn find_unabridged<const N: usize>(
     Ok(found)
 }
 
+/// If `terms` are the last part of the wanted compound and something that the shop sells, keeps only the `docs` that have it in their
+/// name. A cushion of `Samt` that suits any `Sofa` is no `samtsofa`.
+fn remove_mentions(
+    index: &Snapshot,
+    wanted: &Wanted,
+    terms: &[String],
+    visible: &Docs,
+    docs: &mut Docs,
+) -> Result<(), SearchError> {
+    let mut readings = wanted.compound_parts.iter();
+    if let Some(parts) = readings.find(|parts| parts.last_terms == terms)
+        && !index.with_any(FIELDS.head, terms)?.is_disjoint(visible)
+    {
+        docs.intersect_with(&names_with_last_part(index, parts)?);
+    }
+    Ok(())
+}
+
+fn names_with_last_part(index: &Snapshot, parts: &Parts) -> Result<Docs, SearchError> {
+    let mut docs = index.with_any(FIELDS.name, &parts.last_terms)?;
+    for ending in &parts.last_endings {
+        docs.union_with(&index.with_prefix(FIELDS.name, ending)?);
+    }
+    Ok(docs)
+}
+
+/// Adds the products that have the parts of a compound inside other compounds, such as a "Loungesessel" with "Lederbezug" for
+/// `ledersessel`. This is a guess, so the last part must be in the name, and the match counts as little as a prefix.
+fn add_parts_in_other_compounds(
+    index: &Snapshot,
+    wanted: &Wanted,
+    tiers: &mut [Docs; TIERS],
+) -> Result<(), SearchError> {
+    for parts in &wanted.compound_parts {
+        let Some(prefix) = &parts.first_prefix else {
+            continue;
+        };
+        let with_last = names_with_last_part(index, parts)?;
+        if with_last.is_clear() {
+            continue;
+        }
+        for (tier, field) in [
+            (Tier::NamePrefix, FIELDS.name),
+            (Tier::LabelPrefix, FIELDS.labels),
+            (Tier::DescriptionPrefix, FIELDS.description),
+        ] {
+            let mut with_first = index.with_any(field, &parts.first_terms)?;
+            with_first.union_with(&index.with_prefix(field, prefix)?);
+            tiers[tier as usize] |= &with_first & &with_last;
+        }
+    }
+    Ok(())
+}
+
 /// Finds the names and labels with the parts of a compound that is still being typed, such as "Jacke Leder" for `lederjac`.
 fn find_unfinished_compound(index: &Snapshot, wanted: &Wanted) -> Result<Docs, SearchError> {
     let mut docs = index.none();
-    for (first, last) in &wanted.compound_parts {
+    for parts in &wanted.compound_parts {
         let mut with_first = index.none();
         let mut with_last = index.none();
         for field in [FIELDS.name, FIELDS.labels] {
-            with_first.union_with(&index.with_any(field, first)?);
-            with_last.union_with(&index.with_prefix(field, last)?);
+            with_first.union_with(&index.with_any(field, &parts.first_terms)?);
+            with_last.union_with(&index.with_prefix(field, &parts.last)?);
         }
         docs.union_with(&(&with_first & &with_last));
     }

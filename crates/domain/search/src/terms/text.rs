@@ -50,8 +50,8 @@ pub(crate) struct Wanted {
     pub(crate) without_suffix: Vec<String>,
     /// Synonyms, and the parts of a word like `iphone15pro` or `lederjacke`. A phrase matches if one term of each of its lists occurs.
     pub(crate) phrases: Vec<Vec<Vec<String>>>,
-    /// For each way to read it as a compound, the terms of the first part and the text of the last.
-    pub(crate) compound_parts: Vec<(Vec<String>, String)>,
+    /// The ways to read it as a compound.
+    pub(crate) compound_parts: Vec<Parts>,
     pub(crate) has_synonyms: bool,
     /// Whether it can be the start of a longer word.
     pub(crate) is_prefix: bool,
@@ -63,6 +63,17 @@ pub(crate) struct Wanted {
     pub(crate) endings: Vec<String>,
     /// The word and its stems, unless it is a part of a number or a code.
     pub(crate) correctable: Vec<String>,
+}
+
+/// The two parts of a compound, such as `leder` and `jacke`.
+pub(crate) struct Parts {
+    pub(crate) first_terms: Vec<String>,
+    /// The first part, if it is long enough to be looked up as the start of other compounds.
+    pub(crate) first_prefix: Option<String>,
+    pub(crate) last: String,
+    pub(crate) last_terms: Vec<String>,
+    /// Like [`Wanted::endings`], if the last part is long enough.
+    pub(crate) last_endings: Vec<String>,
 }
 
 impl Analyzer {
@@ -199,7 +210,7 @@ fn reversed_compounds(words: &[Word], at: usize, language: Language) -> Vec<Stri
 }
 
 /// Lists the ways to read a word as a compound of two. The catalog serves as the dictionary, since wrong parts match nothing.
-fn compound_parts(word: &str, language: Language) -> Vec<(Vec<String>, String)> {
+fn compound_parts(word: &str, language: Language) -> Vec<Parts> {
     let is_part = |part: &str| {
         (MIN_PART..=MAX_PART).contains(&part.chars().count())
             && !part.contains(char::is_numeric)
@@ -210,7 +221,16 @@ fn compound_parts(word: &str, language: Language) -> Vec<(Vec<String>, String)> 
         // An `s` often links the parts, as in `arbeitshose`.
         let unlinked = first.strip_suffix('s').filter(|part| is_part(part));
         forms.extend(unlinked.map(str::to_owned));
-        (with_derived(forms), last.to_owned())
+        let is_long = |part: &str| part.chars().count() > MIN_PART;
+        let last_forms = language.forms(last);
+        let long_forms = last_forms.iter().filter(|form| is_long(form));
+        Parts {
+            first_terms: with_derived(forms),
+            first_prefix: is_long(first).then(|| first.to_owned()),
+            last: last.to_owned(),
+            last_endings: long_forms.flat_map(|form| wanted_endings(form)).collect(),
+            last_terms: with_derived(last_forms),
+        }
     };
     word.char_indices()
         .map(|(at, _)| word.split_at(at))
@@ -347,8 +367,8 @@ impl Wanted {
         } else {
             Vec::new()
         };
-        for (first, last) in &compound_parts {
-            phrases.push(vec![first.clone(), with_derived(language.forms(last))]);
+        for parts in &compound_parts {
+            phrases.push(vec![parts.first_terms.clone(), parts.last_terms.clone()]);
         }
         // A shopper who types `12` does not want `120`, but a longer number can be the start of a barcode.
         let is_number =
