@@ -139,6 +139,7 @@ const FILES: &[(&str, &str)] = embed![
     "screens/settings/markets.js",
     "screens/translations.js",
     "screens/translations/card.js",
+    "screens/translations/conflict.js",
     "screens/translations/pair.js",
     "screens/translations/upload.js",
     "screens/translations/worksheet.js",

@@ -87,3 +87,7 @@ export class Tree {
     );
   }
 }
+
+/** Loads a category with the fields that only editors get. @param {string} key */
+export const loadCategory = (key) =>
+  api.get("/v1/categories/{key}", { path: { key }, query: { details: true } });

@@ -2,7 +2,9 @@
 import { api } from "../../lib/api.js";
 import { form, submitButton } from "../../lib/forms.js";
 import { toast } from "../../lib/ui.js";
+import { mayOverwriteCategory } from "../catalog/editor/conflict.js";
 import { translationCard } from "../translations/card.js";
+import { loadCategory } from "./model.js";
 
 /** @param {View} view @param {Schemas["Category"]} category */
 export function translationForm(view, category) {
@@ -12,10 +14,18 @@ export function translationForm(view, category) {
     translations: category.translations,
   });
   async function submit() {
+    const body = { translations: card.read() };
+    // A category has no version with which the server could notice a conflict.
+    const current = await loadCategory(category.key);
+    if (
+      view.signal.aborted ||
+      !(await mayOverwriteCategory(category, current, body))
+    )
+      return false;
     await api
       .patch("/v1/categories/{key}", {
         path: { key: category.key },
-        body: { translations: card.read() },
+        body,
       })
       .catch(card.revealError);
     toast("Translations saved");

@@ -4,8 +4,17 @@ import { h, shortcutLetter } from "../../lib/dom.js";
 import { plural } from "../../lib/format.js";
 import { form, invalid, mayDiscard, submitButton } from "../../lib/forms.js";
 import { href } from "../../lib/router.js";
-import { badge, button, card, empty, paged, toast } from "../../lib/ui.js";
+import {
+  badge,
+  button,
+  card,
+  empty,
+  explain,
+  paged,
+  toast,
+} from "../../lib/ui.js";
 import { labelOf } from "../catalog/fields.js";
+import { conflictResolver } from "./conflict.js";
 import { translationPair } from "./pair.js";
 
 /** @typedef {Result<"get", "/v1/translations">["items"][number]} Item */
@@ -89,7 +98,14 @@ function toRow(item, name, signal) {
     isOutdated: state === "outdated",
     signal,
   });
-  return { ...pair, item, name, key: `${type}/${id}/${field}` };
+  const resolveConflict = conflictResolver(item, pair);
+  return {
+    ...pair,
+    item,
+    name,
+    resolveConflict,
+    key: `${type}/${id}/${field}`,
+  };
 }
 
 /** @param {Row} row */
@@ -184,19 +200,29 @@ async function save(rows) {
   const { rejections } = await api.post("/v1/translations", {
     body: { items },
   });
-  const accepted = rows.filter((_, index) =>
-    rejections.every(({ row }) => row !== index),
-  );
+  /** @type {Map<Row, string>} */
+  const failures = new Map();
+  for (const { row: index, reason, message } of rejections) {
+    const row = rows[index];
+    try {
+      if (reason !== "changed") failures.set(row, message);
+      else if (!(await row.resolveConflict(items[index].translation)))
+        failures.set(
+          row,
+          "not saved. Check “Replace with my text” and save again, or discard your changes.",
+        );
+    } catch (error) {
+      failures.set(row, explain(error));
+    }
+  }
+  const accepted = rows.filter((row) => !failures.has(row));
   if (accepted.length > 0)
     toast(`${plural(accepted.length, "translation")} saved`);
-  if (rejections.length === 0) return;
+  if (failures.size === 0) return;
   for (const { element } of accepted) element.remove();
-  const errors = rejections.map(({ row, reason, message }) => ({
-    pointer: `/${rows[row].name}`,
-    message:
-      reason === "changed"
-        ? "someone else has translated this in the meantime. Discard your changes to keep their text."
-        : message,
+  const errors = [...failures].map(([{ name }, message]) => ({
+    pointer: `/${name}`,
+    message,
   }));
   throw new Problem(422, { errors });
 }

@@ -89,7 +89,7 @@ class User {
   }
 
   /** Calls the API with the admin key, like another operator, and returns the JSON of the successful response. */
-  async api(method, route, body) {
+  async api(method, route, body, extraHeaders) {
     const type =
       method === "PATCH" ? "application/merge-patch+json" : "application/json";
     const headers = {
@@ -103,6 +103,7 @@ class User {
       ...(route.endsWith("/fulfill") && {
         "idempotency-key": crypto.randomUUID(),
       }),
+      ...extraHeaders,
     };
     const response = await fetch(new URL(route, this.base), {
       method,

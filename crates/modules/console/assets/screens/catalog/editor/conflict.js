@@ -3,7 +3,7 @@ import { h } from "../../../lib/dom.js";
 import { inWords, plural, words } from "../../../lib/format.js";
 import { formDialog } from "../../../lib/forms.js";
 import { shop } from "../../../lib/shop.js";
-import { badge, table } from "../../../lib/ui.js";
+import { badge, notice, table } from "../../../lib/ui.js";
 import { labelOf } from "../fields.js";
 import { someOf, variantName } from "../product.js";
 import { saleTerms } from "../sale.js";
@@ -39,17 +39,20 @@ const named = (values, kind) =>
     inWords(value),
   ]);
 
+/** Returns the texts that can be translated, of a product, a category or a translation. @param {Fields} [texts] @returns {Values} */
+const textsOf = (texts = {}) => ({
+  name: texts.name ?? undefined,
+  description: texts.description_html ?? texts.description ?? undefined,
+  seo_title: texts.seo_title ?? undefined,
+  seo_description: texts.seo_description ?? undefined,
+});
+
 /** @param {Record<string, Fields>} [translations] */
 const translated = (translations = {}) =>
   Object.entries(translations).flatMap(([tag, texts]) =>
-    Object.entries({
-      name: texts.name,
-      description: texts.description_html ?? texts.description,
-      seo_title: texts.seo_title,
-      seo_description: texts.seo_description,
-    }).map(([field, text]) => [
+    Object.entries(textsOf(texts)).map(([field, text]) => [
       labelOf(`translations/${tag}/${field}`),
-      text ?? undefined,
+      text,
     ]),
   );
 
@@ -61,6 +64,16 @@ const describeProduct = (product) =>
     ...named(product.attributes, "attribute"),
     ...named(product.private_attributes, "private attribute"),
     ...translated(product.translations),
+  ]);
+
+/** @param {Fields} category @returns {Values} */
+const describeCategory = (category) =>
+  Object.fromEntries([
+    ...Object.entries(textsOf(category)).map(([field, text]) => [
+      labelOf(field),
+      text,
+    ]),
+    ...translated(category.translations),
   ]);
 
 /** A sale is saved as a whole, so its price and its dates are one field. @param {Fields} variant @returns {Values} */
@@ -131,16 +144,59 @@ function differences(base, current, { after, entries }) {
       { label: "Variant", mine: "", theirs: "Added", isBoth: false },
       variantName(current, variant),
     );
-  return [...found.values()].sort(
-    (a, b) => Number(b.isBoth) - Number(a.isBoth),
+  return [...found.values()];
+}
+
+/** Warns of each text that the user has written or confirmed for an original that has changed since, because no list would show it later.
+ * @param {Fields} base @param {Fields} current @param {Fields} patch */
+function translationWarnings(base, current, patch) {
+  const [was, is, mine] = [base, current, patch].map(textsOf);
+  const changed = Object.keys(is).filter(
+    (field) => was[field] !== is[field] && !mine[field],
+  );
+  return Object.entries(patch.translations ?? {}).flatMap(([tag, edits]) =>
+    changed
+      .filter(
+        (field) => textsOf(edits)[field] || edits.confirm?.includes(field),
+      )
+      .map((field) => labelOf(`translations/${tag}/${field}`))
+      .map((label) =>
+        notice(
+          "warn",
+          `They have changed the original of “${label}”. Save only if your translation fits their version, because it will not be marked as outdated.`,
+        ),
+      ),
   );
 }
 
 /** Asks whether to save on top of their changes, unless these concern only fields that the form does not have.
  * @param {Product} base @param {Product} current @param {Request} request */
-export async function mayOverwrite(base, current, request) {
-  const all = differences(base, current, request);
+export const mayOverwrite = (base, current, request) =>
+  ask(
+    "product",
+    differences(base, current, request),
+    translationWarnings(base, current, request.patch),
+    base.variants.length,
+  );
+
+/** Asks the same before a category's translations are saved.
+ * @param {Fields} base @param {Fields} current @param {{ translations: Record<string, Fields> }} patch */
+export function mayOverwriteCategory(base, current, patch) {
+  const translations = { ...base.translations };
+  for (const [tag, edits] of Object.entries(patch.translations))
+    translations[tag] = { ...translations[tag], ...edits };
+  const all = compare(
+    describeCategory(base),
+    describeCategory(current),
+    describeCategory({ ...base, translations }),
+  ).map((difference) => ({ ...difference, variants: [] }));
+  return ask("category", all, translationWarnings(base, current, patch));
+}
+
+/** @param {string} noun @param {Difference[]} all @param {Child} warnings */
+async function ask(noun, all, warnings, variantCount = 0) {
   if (all.length === 0) return true;
+  all.sort((a, b) => Number(b.isBoth) - Number(a.isBoth));
   const text = (/** @type {string} */ value) =>
     h("div", { class: "lines" }, value || "–");
   /** @type {Columns<Difference>} */
@@ -150,7 +206,7 @@ export async function mayOverwrite(base, current, request) {
       kind: "wide",
       cell: ({ label, variants }) => [
         label,
-        (label === "Variant" || variants.length < base.variants.length) &&
+        (label === "Variant" || variants.length < variantCount) &&
           h("div", { class: "muted" }, someOf(variants, 3)),
       ],
     },
@@ -163,7 +219,7 @@ export async function mayOverwrite(base, current, request) {
   ];
   return formDialog(
     {
-      title: "Someone else has changed this product",
+      title: `Someone else has changed this ${noun}`,
       action: "Save my changes",
       wide: true,
       submit() {},
@@ -173,6 +229,7 @@ export async function mayOverwrite(base, current, request) {
       {},
       "If you save, your version wins where you both changed a field, and their other changes are kept. If you cancel, you return to the form.",
     ),
+    warnings,
     table(columns, all.slice(0, MAX_SHOWN)),
     all.length > MAX_SHOWN &&
       h(

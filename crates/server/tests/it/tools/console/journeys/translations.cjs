@@ -156,11 +156,23 @@ exports.translatedProduct = async (user) => {
   await user.saves(() => user.confirm("Undo now"));
   assert.equal(await control(user, "Name in French").inputValue(), "Tente");
 
+  // A colleague changes the original while it is being translated.
+  await user.fill({ "Name in French": "Dôme" });
+  await patch(user, tent, { name: "Tunnel tent" });
+  await user.press("Save changes");
+  await user.row(/Name.*Dome tent.*Tunnel tent/).waitFor();
+  await user.sees("changed the original of “Name in French”", user.dialog);
+  await user.press("Cancel", user.dialog);
+  assert.deepEqual((await french(user, tent)).outdated, ["name"]);
+  await user.fill({ "Name in French": "Tunnel" });
+  await user.press("Save changes");
+  await user.saves(() => user.press("Save my changes"));
+
   await user.link("Duplicate").click();
   await user.press("Create product");
   await user.button("Save changes").waitFor();
   assert.equal(
-    (await stored(user, { id: "dome-tent-copy" })).translations,
+    (await stored(user, { id: "tunnel-tent-copy" })).translations,
     undefined,
   );
 
@@ -175,6 +187,25 @@ exports.translatedProduct = async (user) => {
   await user.page.reload();
   await choose(user, "Language", "fr");
   assert.equal(await control(user, "Name in French").inputValue(), "Bivouac");
+
+  const url = "/v1/categories/Camping";
+  const category = () => user.api("GET", `${url}?details=true`);
+  await user.fill({ "Name in French": "Le mien" });
+  await user.api("PATCH", url, {
+    name: "Outdoors",
+    translations: { fr: { name: "Le sien" } },
+  });
+  await user.press("Save translations");
+  await user.row(/Name in French.*Le mien.*Le sien.*Yours/).waitFor();
+  await user.row(/Name.*Camping.*Outdoors/).waitFor();
+  await user.sees("changed the original of “Name in French”", user.dialog);
+  await user.audit();
+  await user.press("Cancel", user.dialog);
+  assert.equal((await category()).translations.fr.name, "Le sien");
+  await user.press("Save translations");
+  await user.press("Save my changes");
+  await user.sees("Translations saved");
+  assert.equal((await category()).translations.fr.name, "Le mien");
 };
 
 exports.translator = async (user) => {
@@ -216,7 +247,7 @@ exports.translator = async (user) => {
   await patch(user, tent, { translations: { fr: { seo_title: "Le sien" } } });
   await keyboard.press("Shift+Enter");
   await user.types("Le mien\nCouleur\nRouge\n\n");
-  await user.sees("someone else has translated this");
+  await user.sees("Le sien");
   assert.equal(await user.page.locator(":focus").inputValue(), "Le mien");
   assert.equal((await french(user, tent)).seo_title, "Le sien");
   const { labels } = await user.api("GET", "/v1/locales/fr");
@@ -233,6 +264,62 @@ exports.translator = async (user) => {
   await user.answers("dismiss", () => user.press("Next"));
   await user.answers("accept", () => user.press("Next"));
   await arrivesAt(user, "z");
+
+  // Each kind of row can replace a colleague's text, but only on request, and only the one that it has shown.
+  await user.api("PUT", "/v1/categories/Camping", {});
+  const locale = () => user.api("GET", "/v1/locales/fr");
+  async function colleagueWrites(text) {
+    const translations = { fr: { name: text } };
+    await user.api("PATCH", "/v1/categories/Camping", { translations });
+    await patch(user, tent, {
+      translations: { fr: { name: null, description: text } },
+    });
+    await user.api(
+      "PUT",
+      "/v1/locales/fr",
+      { labels: { color: { values: { A: text } } } },
+      { "if-match": "*" },
+    );
+  }
+  async function replaceAll() {
+    for (const box of await control(user, "Replace with my text").all())
+      await box.check();
+    await keyboard.press("Control+s");
+  }
+  const allShow = (text) =>
+    user.page.getByText(text, { exact: true }).nth(2).waitFor();
+  await user.open("translations?state=all");
+  await user.fill({
+    "Description in French": "Mien",
+    "color: a in French": "Mien",
+  });
+  for (const index of [0, 1])
+    await control(user, "Name in French").nth(index).fill("Mien");
+  await colleagueWrites(HOSTILE);
+  await keyboard.press("Control+s");
+  await allShow(HOSTILE);
+  await user.sees("Someone else has removed this translation");
+  await user.audit();
+  await keyboard.press("Control+s");
+  await user.page.locator("[aria-invalid]:focus").waitFor();
+  assert.equal((await french(user, tent)).description, HOSTILE);
+  await colleagueWrites("Sien");
+  await patch(user, tent, { name: "Dome tent" });
+  await replaceAll();
+  await allShow("Sien");
+  await user.sees("Dome tent");
+  await replaceAll();
+  await user.sees("4 translations saved");
+  const { name, description } = await french(user, tent);
+  const category = await user.api("GET", "/v1/categories/Camping?details=true");
+  assert.deepEqual(
+    [name, description, category.translations.fr.name],
+    ["Mien", "Mien", "Mien"],
+  );
+  assert.deepEqual(Object.values((await locale()).labels.color.values), [
+    "Mien",
+    "Rouge",
+  ]);
 };
 
 exports.translatorsFile = async (user) => {
