@@ -7,6 +7,7 @@ use std::collections::HashSet;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
+use stanchion_catalog::LanguageTag;
 use utoipa::ToSchema;
 
 use super::columns::{letters, meaning, section};
@@ -139,6 +140,14 @@ pub(super) fn resembled_amount(header: &str) -> Option<&'static str> {
         .filter(|field| matches!(*field, "cost" | "sale_price" | "regular_price" | "quantity"))
 }
 
+/// Whether a header such as `name:fr` or `price:us` names a language or a country. Its column must not replace the shop's own field.
+fn is_for_abroad(header: &str) -> bool {
+    header
+        .split_once(':')
+        .and_then(|(_, suffix)| suffix.parse::<LanguageTag>().ok())
+        .is_some_and(|tag| tag.language().len() == 2)
+}
+
 /// Proposes each field for at most one column that `is_open`. `known` has the fields that the columns have already.
 pub(super) fn propose(
     headers: &[String],
@@ -151,6 +160,7 @@ pub(super) fn propose(
     let column = |(at, header): (usize, &String)| {
         let may_be_regular = !has_other_price || names_regular_price(header);
         let proposal = likely_field(header)
+            .filter(|_| !is_for_abroad(header))
             .filter(|field| *field != "regular_price" || may_be_regular)
             .filter(|field| is_open(at) && known[at].is_none() && taken.insert(field));
         Column {

@@ -160,14 +160,14 @@ impl<R: Read + Seek> Sheet<R> {
         self.table.columns.has_products()
     }
 
-    /// Whether a column `market` seems to say where each row applies. Ignoring it would save yen as the shop's euros.
-    fn has_unread_market(&self) -> bool {
+    /// Whether the file has this column, and the user has not said what to do with it.
+    fn has_unread_column(&self, name: &str) -> bool {
         let columns = &self.table.columns;
         columns
             .headers
             .iter()
             .zip(&columns.stated)
-            .any(|(header, field)| field.is_none() && header.eq_ignore_ascii_case("market"))
+            .any(|(header, field)| field.is_none() && header.eq_ignore_ascii_case(name))
     }
 
     /// Passes the draft of each product to `batcher`, in the order of their first rows.
@@ -185,7 +185,8 @@ impl<R: Read + Seek> Sheet<R> {
             let keep = |column: &String| Some(column.clone()).filter(is_used).unwrap_or_default();
             self.columns = self.columns.iter().map(keep).collect();
         }
-        if self.has_unread_market()
+        // Ignoring these columns would save yen as the shop's euros, or French names as the originals.
+        if self.has_unread_column("market")
             && !catalog
                 .markets()
                 .await
@@ -193,6 +194,16 @@ impl<R: Read + Seek> Sheet<R> {
                 .is_empty()
         {
             let reason = "a column cannot choose the market of a row: use columns such as `regular_price:us`, or map `market` to `ignore`";
+            return Err(ImportFailure::Options(reason.to_owned()));
+        }
+        if self.has_unread_column("locale")
+            && !catalog
+                .locale_tags()
+                .await
+                .map_err(CatalogError::from)?
+                .is_empty()
+        {
+            let reason = "a column cannot choose the locale of a row: send translations to `POST /v1/translations`, or map `locale` to `ignore`";
             return Err(ImportFailure::Options(reason.to_owned()));
         }
         let markets = named_markets(&self.columns, &catalog).await?;
