@@ -16,7 +16,7 @@ pub use self::entry::{
 };
 pub use self::labels::UsedLabels;
 pub use self::list::RowFilter;
-use crate::{Originals, TextField, Texts};
+use crate::{Originals, TextField, Texts, html};
 
 const HTML_FIELD: &str = "description_html";
 const LABEL_FIELD: &str = "label";
@@ -96,7 +96,7 @@ impl Version {
     fn of_text(originals: Originals<'_>, texts: &Texts, field: TextField) -> Self {
         Self {
             original: originals.hash(field),
-            current: hash(current_text(texts, field, true).unwrap_or_default()),
+            current: hash(&current_text(texts, field, true).unwrap_or_default()),
         }
     }
 
@@ -130,10 +130,12 @@ fn hash(text: &str) -> String {
     blake3::hash(text.as_bytes()).to_hex()[..Version::DIGITS].to_owned()
 }
 
-fn current_text(texts: &Texts, field: TextField, prefers_html: bool) -> Option<&str> {
+/// Returns a translation in the form of its row. In HTML, a plain description would otherwise lose its lines and anything like `<Oslo>`.
+fn current_text(texts: &Texts, field: TextField, as_html: bool) -> Option<String> {
     match (field, &texts.description_html) {
-        (TextField::Description, Some(html)) if prefers_html => Some(html),
-        _ => texts.get(field),
+        (TextField::Description, Some(markup)) if as_html => Some(markup.clone()),
+        (TextField::Description, None) if as_html => texts.get(field).map(html::from_text),
+        _ => texts.get(field).map(str::to_owned),
     }
 }
 

@@ -73,6 +73,19 @@ pub fn has_block(html: &str) -> bool {
     })
 }
 
+/// Converts plain text to HTML with a paragraph for each line.
+pub(crate) fn from_text(text: &str) -> String {
+    let escaped = text
+        .replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;");
+    escaped
+        .lines()
+        .filter(|line| !line.trim().is_empty())
+        .flat_map(|line| ["<p>", line, "</p>"])
+        .collect()
+}
+
 /// Converts HTML to text with a line for each block. With `keeps_lines`, its line breaks end a line too.
 pub fn to_text(html: &str, keeps_lines: bool) -> String {
     let mut text = String::new();

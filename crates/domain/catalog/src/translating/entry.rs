@@ -186,7 +186,7 @@ impl Entry {
     /// Returns the texts with this one in its place, checked and sanitized.
     fn merged_into(&self, stored: &Texts, owner: TextOwner) -> Result<Texts, Outcome> {
         let mut merged = stored.clone();
-        if self.repeats(current_text(stored, self.field, self.is_html)) {
+        if self.repeats(current_text(stored, self.field, self.is_html).as_deref()) {
             return Ok(merged);
         }
         let mut sent = Texts::default();
@@ -204,7 +204,11 @@ impl Entry {
                 error.message
             )));
         }
-        if sent.get(self.field).is_none() {
+        let has_image = sent
+            .description_html
+            .as_ref()
+            .is_some_and(|markup| markup.contains("<img"));
+        if sent.get(self.field).is_none_or(str::is_empty) && !has_image {
             return Err(Outcome::invalid(
                 "the translation is empty once its unsafe HTML is removed",
             ));

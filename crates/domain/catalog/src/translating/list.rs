@@ -15,7 +15,7 @@ use crate::history::successor;
 use crate::query::fingerprint;
 use crate::{
     Catalog, CatalogError, LanguageTag, Locale, Originals, Page, Status, TextField, Translation,
-    Translations, label_key,
+    Translations, html, label_key,
 };
 
 /// Nobody should pay for the translation of an archived product.
@@ -185,8 +185,11 @@ impl PageBuilder<'_> {
             .get(self.locale.tag.as_str())
             .unwrap_or(&untranslated);
         let outdated = translation.outdated(originals);
+        // A plain row would hide a translation's links, and the next edit would remove them.
+        let has_html =
+            originals.description_html.is_some() || translation.texts.description_html.is_some();
         for (index, field) in TextField::ALL.into_iter().enumerate() {
-            let is_html = field == TextField::Description && originals.description_html.is_some();
+            let is_html = field == TextField::Description && has_html;
             let original = originals.source(field);
             let current = current_text(&translation.texts, field, is_html);
             let state = match current {
@@ -201,8 +204,12 @@ impl PageBuilder<'_> {
                     id: id.to_owned(),
                     field: if is_html { HTML_FIELD } else { field.as_str() },
                     locale: self.locale.tag.to_string(),
-                    original: original.to_owned(),
-                    current: current.map(str::to_owned),
+                    original: if is_html && originals.description_html.is_none() {
+                        html::from_text(original)
+                    } else {
+                        original.to_owned()
+                    },
+                    current,
                     state,
                     version: Version::of_text(originals, &translation.texts, field).encode(),
                     title: originals.name.to_owned(),

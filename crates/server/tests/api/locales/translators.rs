@@ -15,6 +15,8 @@ on_both_databases! {
     a_translators_file_is_one_action_and_can_be_repeated
     a_late_row_neither_overwrites_a_colleague_nor_confirms_a_newer_original
     a_bad_row_does_not_hold_up_the_others
+    a_row_is_html_if_either_description_is
+    a_product_file_cannot_choose_a_locale
 }
 
 const PATH: &str = "/v1/translations";
@@ -389,4 +391,50 @@ async fn slow_a_large_catalog_is_translated_across_pages_and_batches() {
         .await;
     assert_eq!(counts(&report), [9 + 5_100 + 210 + 51, 0, 0]);
     assert_eq!(rows(&shop, "&state=missing").await, json!([]));
+}
+
+async fn a_row_is_html_if_either_description_is(shop: Shop) {
+    const PRODUCT: &str = "/v1/products/a";
+    const PLAIN: &str = "Type <Oslo> & co\nLED";
+    const ESCAPED: &str = "<p>Type &lt;Oslo&gt; &amp; co</p><p>LED</p>";
+    fill(&shop).await;
+    let description = async || rows(&shop, "&type=product").await[1].take();
+    shop.patch(
+        PRODUCT,
+        json!({"translations": {"fr": {"description": PLAIN}}}),
+    )
+    .await;
+    let row = description().await;
+    assert_eq!(row["current"], ESCAPED);
+    assert_eq!(counts(&save(&shop, &row, ESCAPED).await), [0, 1, 0]);
+    assert_eq!(counts(&save(&shop, &row, "<p></p>").await), [0, 0, 1]);
+    assert_eq!(counts(&save(&shop, &row, "<b>Vive</b>").await), [1, 0, 0]);
+
+    shop.patch(PRODUCT, json!({"description": PLAIN})).await;
+    let row = description().await;
+    assert_eq!(row["field"], "description_html");
+    assert_eq!(row["original"], ESCAPED);
+    assert_eq!(row["current"], "<b>Vive</b>");
+}
+
+async fn a_product_file_cannot_choose_a_locale(shop: Shop) {
+    fill(&shop).await;
+    let before = shop.get("/v1/products/a").await;
+    let sku = before["variants"][0]["sku"].as_str().unwrap();
+    let import = shop
+        .request(Method::POST, "/v1/catalog/import")
+        .body(format!("sku,name,locale\n{sku},Lampe,fr\n"));
+    let report = import.fetch().await.text().await.unwrap();
+    assert!(report.contains(PATH), "{report}");
+
+    let import = shop
+        .request(Method::POST, "/v1/catalog/import")
+        .body(format!("sku,name:fr,price:us\n{sku},Lampe,9\n"));
+    let problem: Value = import.fetch().await.json().await.unwrap();
+    assert_eq!(
+        each(&problem["columns"], "/proposal"),
+        json!([null, null, null]),
+        "{problem}"
+    );
+    assert_eq!(shop.get("/v1/products/a").await, before);
 }

@@ -10,7 +10,7 @@ use super::{ProductRecord, Text, VariantRecord};
 use crate::{Fallbacks, LabelMap, Scalar};
 
 /// A JSON object whose values stay encoded.
-type Members<'a> = BTreeMap<Text<'a>, &'a RawValue>;
+type Fields<'a> = BTreeMap<Text<'a>, &'a RawValue>;
 
 impl<'a> ProductRecord<'a> {
     pub(super) fn translated_name(&self, fallbacks: &Fallbacks) -> &'a RawValue {
@@ -38,8 +38,8 @@ impl<'a> ProductRecord<'a> {
             .into_iter()
             .chain(own_options)
         {
-            let members: Members<'_> = serde_json::from_str(object.get())?;
-            for (name, value) in members {
+            let fields: Fields<'_> = serde_json::from_str(object.get())?;
+            for (name, value) in fields {
                 if fallbacks.has_labels_for(&name.0) {
                     decoded.push((name, texts(value)?));
                 }
