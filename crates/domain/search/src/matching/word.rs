@@ -66,7 +66,10 @@ impl Word {
                 tiers[Tier::DescriptionPrefix as usize] = prefixed(FIELDS.description)?;
             }
         }
-        add_parts_in_other_compounds(index, &wanted, &mut tiers)?;
+        // Trying every split is slow, and a word that the shop's names have needs no guess.
+        if tiers[Tier::Exact as usize].is_disjoint(visible) {
+            add_parts_in_other_compounds(index, &wanted, &mut tiers)?;
+        }
         let mut better = &Docs::new();
         for tier in &mut tiers {
             tier.intersect_with(visible);
@@ -265,9 +268,15 @@ fn find_unfinished_compound(index: &Snapshot, wanted: &Wanted) -> Result<Docs, S
     let mut docs = index.none();
     for parts in &wanted.compound_parts {
         let mut with_first = index.none();
-        let mut with_last = index.none();
         for field in [FIELDS.name, FIELDS.labels] {
             with_first.union_with(&index.with_any(field, &parts.first_terms)?);
+        }
+        // Most ways to split a word give no word at all.
+        if with_first.is_clear() {
+            continue;
+        }
+        let mut with_last = index.none();
+        for field in [FIELDS.name, FIELDS.labels] {
             with_last.union_with(&index.with_prefix(field, &parts.last)?);
         }
         docs.union_with(&(&with_first & &with_last));
