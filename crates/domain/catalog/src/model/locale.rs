@@ -117,9 +117,12 @@ impl Fallbacks {
         best
     }
 
-    /// Whether an option or an attribute has a label for its name or for any value.
-    pub(crate) fn has_labels_for(&self, name: &str) -> bool {
-        self.0.iter().any(|locale| locale.labels.contains(name))
+    /// Returns the labels that each locale has for an option or an attribute, best first.
+    pub(crate) fn label_groups(&self, name: &str) -> Vec<&labels::Group> {
+        self.0
+            .iter()
+            .filter_map(|locale| locale.labels.group(name))
+            .collect()
     }
 
     /// Finds the best translation of an option's or an attribute's name.

@@ -20,11 +20,12 @@ use serde_json::value::RawValue;
 use stanchion_kernel::Timestamp;
 
 use self::assortment::Assortment;
+use self::translated::ItemLabels;
 use super::shown::Offer;
 use super::{Audience, ProductSummary, VariantView, ViewContext};
 use crate::{
-    Image, LabelMap, MarketEntries, MarketEntry, Money, Price, PriceRange, PriceTimeline,
-    PriorPrices, Product, Sale, Translations,
+    Image, MarketEntries, MarketEntry, Money, Price, PriceRange, PriceTimeline, PriorPrices,
+    Product, Sale, Translations,
 };
 
 /// The encoded records of a product. They have no private fields, but do have the prices of private markets and the names
@@ -149,7 +150,7 @@ struct OptionRecord<'a> {
 }
 
 /// A string that is copied only if it contains an escape. Within a `Vec`, serde would always copy a bare `Cow`.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
 
 #[derive(Deserialize)]
@@ -327,7 +328,7 @@ pub struct IndexedItem<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     locale: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    labels: Option<LabelMap>,
+    labels: Option<ItemLabels<'a>>,
     images: Cow<'a, RawValue>,
     variant: IndexedVariant<'a>,
     price_range: PriceRange,

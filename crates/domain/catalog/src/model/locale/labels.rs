@@ -1,5 +1,6 @@
 //! The translations of options and attributes. "Red" stays the value in filters and links, and is translated once for the whole shop.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
@@ -33,8 +34,9 @@ pub struct LabelGroup {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Labels(BTreeMap<String, Group>);
 
+/// The labels of one option or attribute.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Group {
+pub(crate) struct Group {
     /// As it was first written.
     name: String,
     label: Option<String>,
@@ -50,26 +52,32 @@ struct ValueLabel {
 
 /// Returns the same text for all spellings of a name or a value that share a label.
 pub fn label_key(text: &str) -> String {
+    fold(text).into_owned()
+}
+
+fn fold(text: &str) -> Cow<'_, str> {
     match text.trim() {
-        text if text.is_ascii() => text.to_ascii_lowercase(),
-        text => text.to_lowercase().nfc().collect(),
+        text if !text.is_ascii() => text.to_lowercase().nfc().collect(),
+        text if text.bytes().any(|byte| byte.is_ascii_uppercase()) => {
+            text.to_ascii_lowercase().into()
+        }
+        text => text.into(),
     }
 }
 
 impl Labels {
-    pub(super) fn contains(&self, name: &str) -> bool {
-        self.0.contains_key(&label_key(name))
+    pub(super) fn group(&self, name: &str) -> Option<&Group> {
+        self.0.get(&*fold(name))
     }
 
     /// Finds the translation of an option's or an attribute's name.
     pub fn name_label(&self, name: &str) -> Option<&str> {
-        self.0.get(&label_key(name))?.label.as_deref()
+        self.group(name)?.label()
     }
 
     /// Finds the translation of a value.
     pub fn value_label(&self, name: &str, value: &str) -> Option<&str> {
-        let group = self.0.get(&label_key(name))?;
-        Some(&group.values.get(&label_key(value))?.label)
+        self.group(name)?.value_label(value)
     }
 
     /// Iterates over the name, the value and the text of each label. The label of a name has no value.
@@ -134,6 +142,14 @@ impl Labels {
 }
 
 impl Group {
+    pub(crate) fn label(&self) -> Option<&str> {
+        self.label.as_deref()
+    }
+
+    pub(crate) fn value_label(&self, value: &str) -> Option<&str> {
+        Some(&self.values.get(&*fold(value))?.label)
+    }
+
     fn merge(&mut self, patch: &Map<String, Value>, parent: &str, errors: &mut Vec<FieldError>) {
         for (field, sent) in patch {
             let pointer = pointer_to(parent, field);
