@@ -18461,8 +18461,8 @@ export interface operations {
         parameters: {
             query?: {
                 /**
-                 * @description Whether to read from the database, and to add each variant's `markets` and, with `stock:read`, its `locations`. Requires
-                 *     `catalog:write`
+                 * @description Whether to read from the database, and to add `translations`, each variant's `markets` and, with `stock:read`, its `locations`.
+                 *     Requires `catalog:write`
                  */
                 details?: boolean;
                 /** @description Key of a market. The page then has that market's prices and only the variants that are for sale there, without private fields */
