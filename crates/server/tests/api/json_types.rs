@@ -82,7 +82,9 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
                 let request = world.overwrite(method.to_uppercase().parse().unwrap(), &path);
                 let request = request.bearer_auth(&key).json(&body);
                 let text = request.read_text().await;
-                let mut words = text.split(|c: char| !c.is_alphanumeric());
+                // A translator's row has a field that is called `field`.
+                let prose = text.replace(r#""pointer":"/items/0/field""#, "");
+                let mut words = prose.split(|c: char| !c.is_alphanumeric());
                 let is_foreign = words.any(|word| FOREIGN.split(' ').any(|other| other == word))
                     || text.contains("unknown variant");
                 let is_rejected = REJECTIONS.iter().any(|rejection| text.contains(rejection));

@@ -58,6 +58,7 @@ impl Shop {
         let path = path.replace("/v1/variants/{id}", &self.variant);
         let mut path = path.replace("/v1/reservations/{id}", &self.cart);
         path = path.replace("{id}", "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11");
+        path = path.replace("{tag}", "fr");
         for name in ["{sku}", "{code}", "{name}", "{queue}", "{key}"] {
             path = path.replace(name, "a");
         }

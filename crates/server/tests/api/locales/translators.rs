@@ -347,6 +347,7 @@ async fn translators_can_save_different_labels_at_the_same_time() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_locked_product_is_reported_as_busy() {
     let shop: Shop = on(true).await;
     fill(&shop).await;

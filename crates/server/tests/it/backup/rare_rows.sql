@@ -39,6 +39,9 @@ INSERT INTO stanchion_catalog_former_markets VALUES ('li', 'draft', '0.9', 5, 0,
 INSERT INTO stanchion_catalog_synonyms (id, version, phrases) VALUES (1, 2, '[["Mütze","Haube"]]');
 INSERT INTO stanchion_catalog_search_misses (q, dropped_words, count, last_counted_at_us)
 VALUES ('grünes zelt', '["grunes"]', 3, unixepoch() * 1000000);
+INSERT INTO stanchion_catalog_locales VALUES ('fr', 'draft', '{"color":{"values":{"Grün":"Vert"}}}', 2, 1700000000000002);
+UPDATE stanchion_catalog_products SET translations = '{"fr":{"name":"Tente légère","originals":{"name":"0123456789abcdef"}}}';
+UPDATE stanchion_catalog_categories SET translations = '{"fr":{"name":"Été","originals":{}}}';
 INSERT INTO stanchion_catalog_locale_synonyms (locale, version, phrases) VALUES ('fr', 2, '[["canapé","sofa"]]');
 INSERT INTO stanchion_catalog_locale_search_misses (locale, q, dropped_words, count, last_counted_at_us)
 VALUES ('fr', 'tente légère', '["legere"]', 3, unixepoch() * 1000000);

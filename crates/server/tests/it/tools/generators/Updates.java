@@ -92,7 +92,7 @@ public class Updates {
 
         send("PUT", "/v1/search/synonyms", "{'groups': [['tent', 'shelter']]}");
         var synonyms = new Synonyms().addGroupsItem(List.of("tent", "dome"));
-        check("put_synonyms", "/v1/search/synonyms", () -> catalog.putSynonyms(synonyms, null), "/groups/0/1");
+        check("put_synonyms", "/v1/search/synonyms", () -> catalog.putSynonyms(synonyms, null, null), "/groups/0/1");
     }
 
     private static void stock() throws Exception {
