@@ -32,23 +32,38 @@ impl Postings {
         }
     }
 
-    /// Sets the bits of the documents with a term, including deleted ones.
-    pub(crate) fn add_term(
+    /// Whether a document has one of the terms, even a deleted one.
+    pub(crate) fn has_any(&self, field: Field, terms: &[String]) -> Result<bool, SearchError> {
+        let index = self.reader.inverted_index(field)?;
+        for term in terms {
+            if index.terms().term_ord(term)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Sets the bits of the documents with one of the terms, including deleted ones.
+    pub(crate) fn add_terms<'a>(
         &self,
         field: Field,
-        term: &str,
+        terms: impl Iterator<Item = &'a String>,
         bits: &mut [Block],
     ) -> Result<(), SearchError> {
         let index = self.reader.inverted_index(field)?;
-        match index.terms().get(term)? {
-            Some(info) if self.is_costly(info.doc_freq as usize) => {
-                self.add_cached((field, term.to_owned(), false), bits, |bits| {
-                    unpack(&index, &info, bits)
-                })
+        for term in terms {
+            let Some(info) = index.terms().get(term)? else {
+                continue;
+            };
+            if self.is_costly(info.doc_freq as usize) {
+                self.add_cached((field, term.clone(), false), bits, |docs| {
+                    unpack(&index, &info, self.blocks_of(docs))
+                })?;
+            } else {
+                unpack(&index, &info, bits)?;
             }
-            Some(info) => unpack(&index, &info, bits).map(drop),
-            None => Ok(()),
         }
+        Ok(())
     }
 
     /// Sets the bits of the documents with a term that starts with `prefix`, including deleted ones.
@@ -58,12 +73,12 @@ impl Postings {
         prefix: &str,
         bits: &mut [Block],
     ) -> Result<(), SearchError> {
-        self.add_cached((field, prefix.to_owned(), true), bits, |bits| {
+        self.add_cached((field, prefix.to_owned(), true), bits, |docs| {
             let index = self.reader.inverted_index(field)?;
             let mut terms = index.terms().range().ge(prefix).into_stream()?;
             let mut cost = 0;
             while terms.advance() && terms.key().starts_with(prefix.as_bytes()) {
-                cost += unpack(&index, terms.value(), bits)?;
+                cost += unpack(&index, terms.value(), self.blocks_of(docs))?;
             }
             Ok(cost)
         })
@@ -87,13 +102,13 @@ impl Postings {
         &self,
         key: (Field, String, bool),
         bits: &mut [Block],
-        read: impl FnOnce(&mut [Block]) -> Result<usize, SearchError>,
+        read: impl FnOnce(&mut FixedBitSet) -> Result<usize, SearchError>,
     ) -> Result<(), SearchError> {
         let docs = match self.cache.get(&key) {
             Some(docs) => docs,
             None => {
-                let mut docs = FixedBitSet::with_capacity(self.reader.max_doc() as usize);
-                let cost = read(docs.as_mut_slice())?;
+                let mut docs = FixedBitSet::new();
+                let cost = read(&mut docs)?;
                 let docs = Arc::new(docs);
                 if self.is_costly(cost) {
                     self.cache.insert(key, Arc::clone(&docs));
@@ -105,6 +120,12 @@ impl Postings {
             .zip(docs.as_slice())
             .for_each(|(all, one)| *all |= one);
         Ok(())
+    }
+
+    /// Gives a set room for the whole segment. Most prefixes match nothing, and then their set is never allocated.
+    fn blocks_of<'a>(&self, docs: &'a mut FixedBitSet) -> &'a mut [Block] {
+        docs.grow(self.reader.max_doc() as usize);
+        docs.as_mut_slice()
     }
 
     fn is_costly(&self, cost: usize) -> bool {

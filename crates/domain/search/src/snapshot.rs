@@ -1,5 +1,7 @@
 //! An immutable state of the index. Its documents are numbered across all segments, so that one bit set describes a result.
 
+mod lookup;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::ops::Range;
@@ -9,8 +11,7 @@ use fixedbitset::{Block, FixedBitSet};
 use foldhash::HashMap;
 use quick_cache::sync::Cache;
 use tantivy::columnar::StrColumn;
-use tantivy::query::FuzzyTermQuery;
-use tantivy::schema::{Field, Value as _};
+use tantivy::schema::Value as _;
 use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
 use crate::markets::{CACHED_MARKETS, MarketCache, MarketColumns, MarketId};
@@ -252,9 +253,11 @@ impl Snapshot {
             for status in segment.postings.terms(FIELDS.tags, &Tag::Status.text(""))? {
                 let term = Tag::Status.text(&status);
                 let docs = statuses.entry(status).or_insert_with(|| self.none());
-                segment
-                    .postings
-                    .add_term(FIELDS.tags, &term, segment.part_of(docs))?;
+                segment.postings.add_terms(
+                    FIELDS.tags,
+                    [&term].into_iter(),
+                    segment.part_of(docs),
+                )?;
             }
         }
         statuses
@@ -321,64 +324,6 @@ impl Snapshot {
         }
         let statuses: Vec<String> = self.statuses.keys().cloned().collect();
         Ok(&self.with_any(FIELDS.tags, &terms)? & &self.with_statuses(&statuses))
-    }
-
-    /// Finds the documents with one of the terms, including deleted ones.
-    pub(crate) fn with_any<'a>(
-        &self,
-        field: Field,
-        terms: impl IntoIterator<Item = &'a String>,
-    ) -> Result<Docs, SearchError> {
-        let mut docs = self.none();
-        for term in terms {
-            for segment in self.segments.iter() {
-                segment
-                    .postings
-                    .add_term(field, term, segment.part_of(&mut docs))?;
-            }
-        }
-        Ok(docs)
-    }
-
-    /// Finds the documents with a term that starts with `prefix`, including deleted ones.
-    pub(crate) fn with_prefix(&self, field: Field, prefix: &str) -> Result<Docs, SearchError> {
-        let mut docs = self.none();
-        for segment in self.segments.iter() {
-            segment
-                .postings
-                .add_prefix(field, prefix, segment.part_of(&mut docs))?;
-        }
-        Ok(docs)
-    }
-
-    /// Lists the alphabetic terms of names and labels that a fuzzy query accepts.
-    /// They must start with `mark`, which is empty for plain words, and are returned without it.
-    pub(crate) fn similar_terms(
-        &self,
-        mark: &str,
-        query: &FuzzyTermQuery,
-    ) -> Result<BTreeSet<String>, SearchError> {
-        let automaton = query.automaton()?;
-        let mut found = BTreeSet::new();
-        for segment in self.segments.iter() {
-            for field in [FIELDS.name, FIELDS.labels] {
-                let index = segment.reader.inverted_index(field)?;
-                let mut terms = index.terms().search(&automaton).into_stream()?;
-                while terms.advance() {
-                    let term = String::from_utf8_lossy(terms.key());
-                    if let Some(digit) = term.find(|c: char| c.is_ascii_digit()) {
-                        // A million SKUs can start with the same letters. A colon sorts right after the digits, so this skips them all.
-                        let next = format!("{}:", &term[..digit]);
-                        terms = index.terms().search(&automaton).ge(next).into_stream()?;
-                    } else if let Some(word) = term.strip_prefix(mark)
-                        && word.chars().all(char::is_alphabetic)
-                    {
-                        found.insert(word.to_owned());
-                    }
-                }
-            }
-        }
-        Ok(found)
     }
 
     /// Iterates over a set in order, so that the variants of a product follow each other.

@@ -168,7 +168,7 @@ impl Word {
     pub(super) fn find_heads(&self, index: &Snapshot) -> Result<Docs, SearchError> {
         let mut docs = with_any_form(index, FIELDS.head, &self.wanted)?;
         for terms in self.wanted.phrases.iter().flatten() {
-            docs.union_with(&index.with_any(FIELDS.head, terms)?);
+            index.add_any(FIELDS.head, terms, &mut docs)?;
         }
         docs.intersect_with(self.up_to(Tier::Name));
         Ok(docs)
@@ -187,6 +187,12 @@ fn find_unabridged<const N: usize>(
         *docs = with_any_form(index, field, wanted)?;
     }
     'phrases: for phrase in &wanted.phrases {
+        // Most ways to split a word give no word at all.
+        for terms in phrase {
+            if !index.has_any(&fields, terms)? {
+                continue 'phrases;
+            }
+        }
         let mut with_phrase = fields.map(|_| visible.clone());
         for terms in phrase {
             let mut with_part = index.none();
@@ -197,9 +203,6 @@ fn find_unabridged<const N: usize>(
                 }
                 with_part.union_with(&in_field);
                 docs.intersect_with(&with_part);
-            }
-            if with_part.is_clear() {
-                continue 'phrases;
             }
         }
         for (all, docs) in found.iter_mut().zip(&with_phrase) {
@@ -230,7 +233,7 @@ fn remove_mentions(
 fn names_with_last_part(index: &Snapshot, parts: &Parts) -> Result<Docs, SearchError> {
     let mut docs = index.with_any(FIELDS.name, &parts.last_terms)?;
     for ending in &parts.last_endings {
-        docs.union_with(&index.with_prefix(FIELDS.name, ending)?);
+        index.add_prefix(FIELDS.name, ending, &mut docs)?;
     }
     Ok(docs)
 }
@@ -256,7 +259,7 @@ fn add_parts_in_other_compounds(
             (Tier::DescriptionPrefix, FIELDS.description),
         ] {
             let mut with_first = index.with_any(field, &parts.first_terms)?;
-            with_first.union_with(&index.with_prefix(field, prefix)?);
+            index.add_prefix(field, prefix, &mut with_first)?;
             tiers[tier as usize] |= &with_first & &with_last;
         }
     }
@@ -267,17 +270,15 @@ fn add_parts_in_other_compounds(
 fn find_unfinished_compound(index: &Snapshot, wanted: &Wanted) -> Result<Docs, SearchError> {
     let mut docs = index.none();
     for parts in &wanted.compound_parts {
-        let mut with_first = index.none();
-        for field in [FIELDS.name, FIELDS.labels] {
-            with_first.union_with(&index.with_any(field, &parts.first_terms)?);
-        }
-        // Most ways to split a word give no word at all.
-        if with_first.is_clear() {
+        let fields = [FIELDS.name, FIELDS.labels];
+        if !index.has_any(&fields, &parts.first_terms)? {
             continue;
         }
+        let mut with_first = index.none();
         let mut with_last = index.none();
-        for field in [FIELDS.name, FIELDS.labels] {
-            with_last.union_with(&index.with_prefix(field, &parts.last)?);
+        for field in fields {
+            index.add_any(field, &parts.first_terms, &mut with_first)?;
+            index.add_prefix(field, &parts.last, &mut with_last)?;
         }
         docs.union_with(&(&with_first & &with_last));
     }
@@ -301,7 +302,7 @@ fn with_any_form(index: &Snapshot, field: Field, wanted: &Wanted) -> Result<Docs
         .chain(&wanted.joined);
     let mut docs = index.with_any(field, terms)?;
     for ending in &wanted.endings {
-        docs.union_with(&index.with_prefix(field, ending)?);
+        index.add_prefix(field, ending, &mut docs)?;
     }
     Ok(docs)
 }

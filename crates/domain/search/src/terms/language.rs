@@ -132,23 +132,24 @@ impl Language {
             return self.snowball(word).into_iter().collect::<Vec<_>>();
         };
         let mut stems: Vec<String> = without_endings(word, endings).collect();
-        if self == Self::GERMAN {
-            // `Mueller` is another spelling of `Müller`.
+        // `Mueller` is another spelling of `Müller`.
+        let is_umlaut = |pair: &[u8]| matches!(pair, [b'a' | b'o' | b'u', b'e']);
+        if self == Self::GERMAN && word.as_bytes().windows(2).any(is_umlaut) {
             let plain = word
                 .replace("ae", "a")
                 .replace("oe", "o")
                 .replace("ue", "u");
-            if plain != word {
-                stems.extend(without_endings(&plain, endings));
-                stems.push(plain);
-            }
+            stems.extend(without_endings(&plain, endings));
+            stems.push(plain);
         }
         stems
     }
 
     /// Returns a folded word, followed by its stems.
     pub(super) fn forms(self, word: &str) -> Vec<String> {
-        [vec![word.to_owned()], self.stems(word)].concat()
+        let mut forms = self.stems(word);
+        forms.insert(0, word.to_owned());
+        forms
     }
 
     /// Whether a noun comes before the words that describe it, as in `table basse`.
