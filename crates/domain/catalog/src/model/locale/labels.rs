@@ -136,7 +136,7 @@ impl Labels {
             errors.truncate(MAX_ERRORS);
         }
         self.0
-            .retain(|_, group| group.label.is_some() || !group.values.is_empty());
+            .retain(|_, group| group.label.is_some() || group.has_values());
         errors
     }
 }
@@ -144,6 +144,10 @@ impl Labels {
 impl Group {
     pub(crate) fn label(&self) -> Option<&str> {
         self.label.as_deref()
+    }
+
+    pub(crate) fn has_values(&self) -> bool {
+        !self.values.is_empty()
     }
 
     pub(crate) fn value_label(&self, value: &str) -> Option<&str> {

@@ -35,7 +35,7 @@ fn as_object<S: Serializer>(
 }
 
 impl<'a> ItemLabels<'a> {
-    /// Adds the labels of a name and its values, which are decoded only if the name has any.
+    /// Adds the labels of a name and its values, which are decoded only if some value of that name has a label.
     fn add<I: IntoIterator<Item = Text<'a>>>(
         &mut self,
         fallbacks: &'a Fallbacks,
@@ -51,13 +51,15 @@ impl<'a> ItemLabels<'a> {
             Some(at) => self.0.remove(at).1.values,
             None => Vec::new(),
         };
-        for value in decode_values()? {
-            if let Some(label) = groups.iter().find_map(|group| group.value_label(&value.0)) {
-                values.push((value, label));
+        if groups.iter().any(|group| group.has_values()) {
+            for value in decode_values()? {
+                if let Some(label) = groups.iter().find_map(|group| group.value_label(&value.0)) {
+                    values.push((value, label));
+                }
             }
+            values.sort_unstable();
+            values.dedup();
         }
-        values.sort_unstable();
-        values.dedup();
         let label = groups.iter().find_map(|group| group.label());
         if label.is_some() || !values.is_empty() {
             self.0.push((name, ItemGroup { label, values }));
