@@ -1,5 +1,7 @@
 //! A shop is upgraded and rolled back while customers keep ordering.
 
+mod translations;
+
 use std::cell::{Cell, RefCell};
 use std::path::{Path, PathBuf};
 
