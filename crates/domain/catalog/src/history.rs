@@ -2,19 +2,21 @@
 //!
 //! An [`Action`] is one thing that an author does, such as a save or an import. The handle that [`Catalog::acting`] returns records each
 //! of its writes under that action, in the write's own transaction. Any other handle records nothing, and neither does a server of release
-//! 0.1. The history can therefore have gaps, so an undo relies only on values: it resets a field if that still has the value that the action
-//! gave it.
+//! 0.1. The history can therefore have gaps, so an undo resets a field only if that still has the value that the action gave it, and if the
+//! history has no later decision about it.
 //!
 //! A bulk change and an undo are both a [`Task`]. Its preview and its [`Run`] load and plan the products in the same way, one [`Batch`]
 //! at a time.
 
 pub(crate) mod batch;
 pub(crate) mod diff;
+mod later;
 mod operation;
 mod planned;
 pub(crate) mod reads;
 pub(crate) mod record;
 pub(crate) mod runs;
+pub(crate) mod stock;
 mod translations;
 mod undo;
 
@@ -35,6 +37,7 @@ pub use self::operation::{ActionInput, BulkOperation, OperationType};
 pub use self::planned::{CategoryStep, Planned, SkipReason, SkippedChange, Step};
 pub use self::reads::{ActionFilter, ActionProgress, ActionView, HistoryEntry};
 pub use self::runs::{Run, Selection, Task};
+pub use self::stock::{LedgerPosition, StockChange, StockUndo};
 use crate::sql::statement;
 use crate::{Catalog, CatalogError};
 
@@ -94,6 +97,11 @@ impl Catalog {
         }
     }
 
+    /// Whether this handle records its writes.
+    pub fn is_acting(&self) -> bool {
+        self.action.is_some()
+    }
+
     /// Removes up to `limit` expired rows from each of the history's tables, and returns their number.
     pub async fn prune_history(&self, limit: u32) -> Result<usize, CatalogError> {
         let now = self.database_time().await?;
@@ -103,6 +111,7 @@ impl Catalog {
             ("runs", CHANGE_RETENTION),
             ("run_items", CHANGE_RETENTION),
             ("changes", CHANGE_RETENTION),
+            ("stock_changes", CHANGE_RETENTION),
         ] {
             // A UUIDv7 starts with 48 bits of milliseconds, so the primary keys serve as indexes by age.
             let millis = u128::try_from(now.saturating_sub(retention).as_millis());

@@ -64,6 +64,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "locale_searches",
             sql: include_str!("../migrations/sqlite/0012_locale_searches.sql"),
         },
+        Migration {
+            version: 13,
+            name: "stock_changes",
+            sql: include_str!("../migrations/sqlite/0013_stock_changes.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -125,6 +130,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 12,
             name: "locale_searches",
             sql: include_str!("../migrations/postgres/0012_locale_searches.sql"),
+        },
+        Migration {
+            version: 13,
+            name: "stock_changes",
+            sql: include_str!("../migrations/postgres/0013_stock_changes.sql"),
         },
     ],
 };

@@ -48,6 +48,12 @@ pub(crate) struct Tree {
     pub(crate) changes: Vec<Change>,
 }
 
+/// Whether a category still has the values that [`Tree::add`] gives it.
+pub(crate) fn is_automatic(category: &Category) -> bool {
+    let mut alone = Tree::new(Vec::new(), category.created_at);
+    alone.add(&category.key).is_ok() && alone.get(&category.key) == Some(category)
+}
+
 impl Tree {
     pub(crate) fn new(all: Vec<Category>, now: Timestamp) -> Self {
         let mut slugs = HashMap::new();

@@ -14,6 +14,7 @@ mod engine;
 mod error;
 mod former_skus;
 pub mod history;
+mod later;
 mod locations;
 mod locked_rows;
 mod model;
@@ -32,6 +33,7 @@ pub use builder::StockBuilder;
 pub use config::{StockConfig, UncountedSkus};
 pub use decide::{QUANTITY_TOPIC, RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
+pub use later::LaterMovements;
 pub use locations::{LocationEdit, Locations, MAX_LOCATION_NAME};
 pub use model::{
     Allocation, BACKORDER, DEFAULT_LOCATION, FormerSku, HeldLine, LedgerEntry, Level, Line, Lines,
@@ -48,7 +50,7 @@ pub use stanchion_kernel::{Timestamp, Uuid};
 pub use stanchion_store::idempotency::IdempotencyKey;
 pub use stanchion_store::{Store, StoreConfig, StoreError, Transaction, Tx};
 pub use stock::{
-    COUNT_CHUNK, Counted, MIGRATIONS, Page, ReservationCursor, ReservationFilter, Stock,
+    COUNT_CHUNK, Counted, MIGRATIONS, Page, ReservationCursor, ReservationFilter, RowChange, Stock,
 };
 pub use strategy::Strategy;
 pub use threshold::{DefaultThreshold, Defaults, Threshold};

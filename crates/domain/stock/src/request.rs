@@ -170,6 +170,9 @@ pub struct Adjust {
     /// The time at which the units arrived or left; `None` for now. If the location was counted at or after it, the movement is recorded,
     /// but `on_hand` stays. It may be any time in the past, or up to 5 seconds ahead of the database's clock.
     pub occurred_at: Option<Timestamp>,
+    /// Whether it corrects our number although no units have moved. Its movement is like a count's, so a late count does not apply it
+    /// again. But nobody has looked at the shelf, so it sets no count time. It ignores `occurred_at`, and cannot take more than there is.
+    pub is_correction: bool,
     /// The reason for people, with 1 to [`MAX_REASON`] characters.
     pub reason: Option<String>,
     /// The required version of the row; 0 if the row must not exist.
@@ -297,6 +300,15 @@ impl Transfer {
 }
 
 impl Configure {
+    /// Creates a change without settings. It only reads the row under its lock, and renews the row's copy of the defaults.
+    #[must_use]
+    pub fn nothing(sku: &str) -> Self {
+        Self {
+            sku: sku.to_owned(),
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn check(&self) -> Result<(), Invalid> {
         check_sku(&self.sku)?;
         let is_within =

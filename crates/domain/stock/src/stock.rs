@@ -30,7 +30,7 @@ use crate::request::{
 use crate::strategy::batched::{self, Queue};
 use crate::strategy::{Strategy, atomic, optimistic, pessimistic};
 
-pub use counts::{COUNT_CHUNK, Counted};
+pub use counts::{COUNT_CHUNK, Counted, RowChange};
 pub use lists::{Page, ReservationCursor, ReservationFilter};
 pub(crate) use replay::outcome_of;
 

@@ -277,8 +277,12 @@ impl Sales {
         let is_ours = |count: &Count| locked.contains(&count.sku);
         let ours = open.iter().filter(|(count, _)| is_ours(count));
         let ours: Vec<Count> = ours.map(|(count, _)| (*count).clone()).collect();
-        let counted = self.stock.count(&ours, Some(reason), Some(&mut tx));
-        let mut counted = counted.await?.into_iter();
+        let counted = if catalog.is_acting() {
+            self.shop.count(&mut tx, &ours, reason).await?
+        } else {
+            self.stock.count(&ours, Some(reason), Some(&mut tx)).await?
+        };
+        let mut counted = counted.into_iter();
         tx.commit().await?;
         skus.retain(|sku| !locked.contains(*sku));
         let mut statuses = catalog.statuses(&skus).await?.into_iter();

@@ -19,6 +19,6 @@ pub use settings::{
     CachePolicy, CacheSection, CatalogSection, MediaSection, SearchSection, ShopSettings,
     StockSection,
 };
-pub use shop::{ATTEMPTS, Shop};
+pub use shop::{ATTEMPTS, Shop, stock_history};
 pub use status_cache::StatusCache;
 pub use unmatched::UnmatchedFilter;

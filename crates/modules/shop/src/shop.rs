@@ -1,6 +1,7 @@
 //! The catalog and the stock of a process.
 
 mod bulk_work;
+pub mod stock_history;
 
 use std::sync::Arc;
 use std::time::Duration;

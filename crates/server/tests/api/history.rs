@@ -2,8 +2,10 @@
 
 mod bulk;
 mod category_rules;
+mod decisions;
 mod prior_prices;
 mod records;
+mod stock;
 mod undo;
 
 use reqwest::{Method, RequestBuilder, StatusCode};

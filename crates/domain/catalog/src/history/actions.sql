@@ -3,7 +3,15 @@ SELECT a.id, a.kind AS action_kind, a.author_id, a.author_name, a.created_at, r.
     c.kind, c.product_id, c.category, c.name,
     (SELECT count(*) FROM (
         SELECT 1 FROM stanchion_catalog.changes WHERE action_id = a.id ORDER BY product_id LIMIT 10000
-    ) AS counted) AS change_count
+    ) AS counted) AS change_count,
+    -- The products of which it has changed only the stock.
+    (SELECT count(*) FROM (
+        SELECT DISTINCT product_id FROM stanchion_catalog.stock_changes WHERE action_id = a.id ORDER BY product_id LIMIT 10000
+    ) AS stocked WHERE (
+        SELECT 1 FROM stanchion_catalog.changes WHERE action_id = a.id AND product_id = stocked.product_id LIMIT 1
+    ) IS NULL) AS stock_count,
+    (SELECT product_id FROM stanchion_catalog.stock_changes WHERE action_id = a.id ORDER BY product_id LIMIT 1) AS stock_product_id,
+    (SELECT name FROM stanchion_catalog.stock_changes WHERE action_id = a.id ORDER BY product_id LIMIT 1) AS stock_name
 FROM stanchion_catalog.actions AS a
 LEFT JOIN LATERAL (SELECT * FROM stanchion_catalog.runs WHERE action_id = a.id OFFSET 0) AS r ON true --? postgres
 LEFT JOIN stanchion_catalog.runs AS r ON r.action_id = a.id --? !postgres

@@ -1,21 +1,26 @@
 //! Loads some products of a task, and plans their changes.
 
-use std::collections::{HashMap, HashSet};
+mod undos;
+
+use std::collections::{BTreeSet, HashSet};
 
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::Statement;
 
-use super::diff::{VARIANT, fingerprint};
+use self::undos::{former_components, former_names};
+use super::later::Later;
 use super::operation::{Edit, Operation};
+use super::planned::Obstacle;
 use super::reads::Recorded;
-use super::{ChangeKind, FieldDiff, Planned, SkipReason, Step, Task, undo};
+use super::stock::pending_undos;
+use super::{Planned, SkipReason, SkippedChange, Step, StockUndo, Task};
 use crate::owners::{self, Owners};
 use crate::retention::RESTORABLE;
 use crate::row::{read_revision, read_translations};
 use crate::sql::statement;
 use crate::{
     Catalog, CatalogError, Category, Image, ImageState, Markets, Product, ProductFields,
-    ProductInput, Revision, VariantFields, Write, prepare,
+    ProductInput, Revision, Write, prepare,
 };
 
 /// Size after which a batch ends, which is about 700 variants. On SQLite, checkout waits while they are written.
@@ -38,8 +43,11 @@ pub struct Batch {
     owners: Owners,
     /// All categories, if an undo concerns one.
     categories: Vec<Category>,
+    /// The reason why an undo must not try to delete anything.
+    refusal: Option<Obstacle>,
 }
 
+#[derive(Default)]
 struct Item {
     id: Uuid,
     product: Option<Product>,
@@ -47,6 +55,11 @@ struct Item {
     remains: Option<Product>,
     /// The changes to undo, newest first. An import can change a product several times.
     changes: Vec<Recorded>,
+    /// The changes of its stock that are not undone yet; `None` if the action has made none.
+    stock: Option<Vec<StockUndo>>,
+    later: Later,
+    /// The SKU of a former component that another product has taken.
+    replaced_component: Option<String>,
 }
 
 impl Catalog {
@@ -56,9 +69,10 @@ impl Catalog {
         let now = self.database_time().await?;
         let markets = self.markets().await?;
         let mut recorded = Vec::new();
+        let mut recorded_stock = Vec::new();
         if let Operation::Undo(action) = operation {
-            let (changes, covered) = self.recorded(action, ids).await?;
-            recorded = changes;
+            let covered;
+            (recorded, recorded_stock, covered) = self.recorded_with_stock(action, ids).await?;
             ids = &ids[..covered];
         }
         let (slugs, skus) = former_names(&recorded);
@@ -75,19 +89,22 @@ impl Catalog {
         let mut items = Vec::new();
         let mut restored_bytes = 0;
         for (&id, product) in ids.iter().zip(products) {
-            let changes: Vec<_> = recorded.extract_if(.., |change| change.id == id).collect();
-            let remains = if product.is_none() && !changes.is_empty() {
-                self.remains(id, now).await?
-            } else {
-                None
-            };
-            restored_bytes += remains.as_ref().map_or(0, Product::json_bytes);
-            items.push(Item {
+            let mut item = Item {
                 id,
                 product,
-                remains,
-                changes,
-            });
+                changes: recorded.extract_if(.., |change| change.id == id).collect(),
+                ..Item::default()
+            };
+            if let Operation::Undo(action) = operation {
+                let stock: Vec<_> = recorded_stock
+                    .extract_if(.., |stock| stock.change.product_id == id)
+                    .collect();
+                item.stock =
+                    (!stock.is_empty()).then(|| pending_undos(action, &stock, &item.changes));
+                self.load_aftermath(&mut item, action, &owners, now).await?;
+            }
+            restored_bytes += item.remains.as_ref().map_or(0, Product::json_bytes);
+            items.push(item);
             if restored_bytes > BATCH_BYTES {
                 break;
             }
@@ -101,7 +118,44 @@ impl Catalog {
             items,
             owners,
             categories,
+            refusal: None,
         })
+    }
+
+    /// Reads what has become of a product and its components since an action.
+    async fn load_aftermath(
+        &self,
+        item: &mut Item,
+        action: Uuid,
+        owners: &Owners,
+        now: Timestamp,
+    ) -> Result<(), CatalogError> {
+        let Some(newest) = item.changes.first() else {
+            return Ok(());
+        };
+        match &item.product {
+            None => item.remains = self.remains(item.id, now).await?,
+            Some(product) if product.revision.version > newest.version => {
+                item.later = self
+                    .later_decisions(action, item.id, newest.version)
+                    .await?;
+            }
+            Some(_) => {}
+        }
+        let mut components = BTreeSet::new();
+        for diff in item.changes.iter().flat_map(|change| &change.diff.fields) {
+            components.extend(former_components(diff));
+        }
+        for sku in components {
+            // Both ids start with their time, which also reveals a new product that the history lacks.
+            if let Some(&owner) = owners.skus.get(sku).filter(|owner| **owner != item.id)
+                && (owner > action || self.has_taken_sku(owner, sku, newest.changed_at).await?)
+            {
+                item.replaced_component = Some(sku.to_owned());
+                break;
+            }
+        }
+        Ok(())
     }
 
     async fn remains(&self, id: Uuid, now: Timestamp) -> Result<Option<Product>, CatalogError> {
@@ -144,43 +198,6 @@ impl Catalog {
     }
 }
 
-/// Lists the slugs and the SKUs that an undo of these changes would use again.
-fn former_names(changes: &[Recorded]) -> (Vec<&str>, Vec<&str>) {
-    let mut slugs = Vec::new();
-    let mut skus = Vec::new();
-    for diff in changes.iter().flat_map(|change| &change.diff.fields) {
-        slugs.extend(former_slug(diff));
-        skus.extend(former_sku(diff));
-        skus.extend(former_components(diff));
-    }
-    (slugs, skus)
-}
-
-fn former_slug(diff: &FieldDiff) -> Option<&str> {
-    diff.before.as_str().filter(|_| diff.field == "slug")
-}
-
-fn former_sku(diff: &FieldDiff) -> Option<&str> {
-    match diff.field.as_str() {
-        "sku" => diff.before.as_str(),
-        VARIANT => diff.before["sku"].as_str(),
-        _ => None,
-    }
-}
-
-fn former_components(diff: &FieldDiff) -> Vec<&str> {
-    let components = match diff.field.as_str() {
-        "components" => diff.before.as_array(),
-        VARIANT => diff.before["components"].as_array(),
-        _ => None,
-    };
-    components
-        .into_iter()
-        .flatten()
-        .filter_map(|component| component["sku"].as_str())
-        .collect()
-}
-
 impl Batch {
     /// Lists the SKUs whose variants must not be removed if they have units.
     pub fn protected_skus(&self) -> Vec<String> {
@@ -192,7 +209,25 @@ impl Batch {
         variants.map(|variant| variant.fields.sku.clone()).collect()
     }
 
-    /// Plans each product, without I/O. `stocked` has those of the [protected SKUs](Batch::protected_skus) that have units.
+    /// Lists the changes of the stock that the task would revert. The plans have those of them that still have a variant.
+    pub fn stock_undos(&self) -> Vec<&StockUndo> {
+        self.items
+            .iter()
+            .filter(|_| self.task.reverts_stock())
+            .flat_map(|item| item.stock.iter().flatten())
+            .collect()
+    }
+
+    /// Makes an undo hide the products and variants that it would delete, because an attempt was refused for this reason.
+    pub fn forbid_deletions(&mut self, refusal: &SkippedChange) {
+        self.refusal = Some(Obstacle {
+            reason: refusal.reason,
+            detail: refusal.detail.clone(),
+        });
+    }
+
+    /// Plans each product, without I/O. `stocked` has those of the [protected SKUs](Batch::protected_skus) that have units once the
+    /// task has reverted their stock.
     pub fn plan(mut self, stocked: &HashSet<String>) -> Vec<Planned> {
         let items = std::mem::take(&mut self.items);
         let plan = |item: Item| {
@@ -221,13 +256,9 @@ impl Batch {
         stocked: &HashSet<String>,
         planned: &mut Planned,
     ) -> Result<(), CatalogError> {
-        if let Operation::Undo(action) = self.operation {
-            if let Some(sku) = self.replaced_component(&item, action) {
-                let detail = format!("Its component {sku} is now a different product.");
-                planned.refuse(SkipReason::SkuTaken, &detail);
-                return Ok(());
-            }
-            return self.plan_undo(item, stocked, planned);
+        if self.task.is_undo() {
+            self.plan_undo(item, stocked, planned);
+            return Ok(());
         }
         match (&self.operation, item.product) {
             (_, None) => planned.skip(SkipReason::Missing),
@@ -309,171 +340,12 @@ impl Batch {
         }
     }
 
-    fn plan_undo(
-        &self,
-        mut item: Item,
-        stocked: &HashSet<String>,
-        planned: &mut Planned,
-    ) -> Result<(), CatalogError> {
-        if item.changes.iter().any(|change| change.diff.is_empty()) {
-            planned.refuse(SkipReason::Irreversible, "Its history cannot be read.");
-            return Ok(());
-        }
-        undo::join_repeated_fields(&mut item.changes);
-        for change in &mut item.changes {
-            if change.subject.category.is_none() {
-                undo::skip_irreversible(&mut change.diff, planned);
-                if change.subject.kind == ChangeKind::Updated {
-                    self.skip_taken_names(&mut change.diff.fields, planned);
-                }
-            }
-        }
-        let Some(oldest) = item.changes.last() else {
-            planned.refuse(
-                SkipReason::Missing,
-                "The action did not change this product.",
-            );
-            return Ok(());
-        };
-        if let Some(key) = &oldest.subject.category {
-            let current = self.categories.iter().find(|category| category.key == *key);
-            undo::revert_category(key, current, oldest, planned);
-            return Ok(());
-        }
-        match (oldest.subject.kind, item.product) {
-            (ChangeKind::Created | ChangeKind::Restored, None) | (ChangeKind::Deleted, Some(_)) => {
-            }
-            (ChangeKind::Updated, None) => planned.skip(SkipReason::Missing),
-            (ChangeKind::Deleted, None) => match item.remains {
-                None => planned.skip(SkipReason::Expired),
-                // It was restored and deleted again.
-                Some(remains) if remains.revision.version != oldest.version => {
-                    planned.skip(SkipReason::Changed);
-                }
-                Some(remains) => planned.step = self.plan_restore(remains, oldest)?,
-            },
-            (kind, Some(product)) => {
-                product.check_readable()?;
-                let mut input = product.to_input();
-                for change in &item.changes {
-                    undo::revert_product(&mut input, &change.diff, stocked, planned)?;
-                }
-                if mixes_options(&product, &input, planned) {
-                    planned.skip(SkipReason::Changed);
-                } else if kind == ChangeKind::Updated {
-                    let write = self.prepare_undo(&product, input)?;
-                    planned.step = write.map(|write| self.step(product, write));
-                } else if is_as_created(&input, oldest) {
-                    plan_deletion(product, stocked, planned);
-                } else {
-                    planned.skip(SkipReason::Changed);
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Finds a former component whose SKU belongs to a product that is newer than the action. Both ids start with their time.
-    fn replaced_component<'a>(&self, item: &'a Item, action: Uuid) -> Option<&'a str> {
-        item.changes
-            .iter()
-            .flat_map(|change| &change.diff.fields)
-            .flat_map(former_components)
-            .find(|sku| self.owners.skus.get(*sku).is_some_and(|id| *id > action))
-    }
-
-    /// Leaves out a slug or a SKU that another product has taken, so that it does not block the undo of a price.
-    fn skip_taken_names(&self, fields: &mut Vec<FieldDiff>, planned: &mut Planned) {
-        let own_id = planned.product_id;
-        fields.retain(|diff| {
-            let slug_owner = former_slug(diff).and_then(|slug| self.owners.slugs.get(slug));
-            let sku_owner = former_sku(diff).and_then(|sku| self.owners.skus.get(sku));
-            let reason = match (slug_owner, sku_owner) {
-                (Some(id), _) if *id != own_id => SkipReason::SlugTaken,
-                (_, Some(id)) if *id != own_id => SkipReason::SkuTaken,
-                _ => return true,
-            };
-            planned.skip_field(reason, diff);
-            false
-        });
-    }
-
-    fn plan_restore(
-        &self,
-        remains: Product,
-        deletion: &Recorded,
-    ) -> Result<Option<Step>, CatalogError> {
-        let mut input = undo::restore(remains.id, &deletion.diff)?;
-        input
-            .fields
-            .translations
-            .clone_from(&remains.fields.translations);
-        if self.owners.slugs.contains_key(&input.fields.slug) {
-            input.fields.slug.clear();
-        }
-        let Some(mut write) = self.prepare_undo(&remains, input)? else {
-            return Ok(None);
-        };
-        write.is_restored = true;
-        write.restored_images = remains.images.iter().map(|image| image.id).collect();
-        write.state.former_slug = None;
-        write.currency.clone_from(&deletion.diff.currency);
-        Ok(Some(self.step(remains, write)))
-    }
-
-    /// Prepares a write in which returning variants keep their ids. It checks the SKUs, so that a preview can name a conflict.
-    fn prepare_undo(
-        &self,
-        product: &Product,
-        mut input: ProductInput,
-    ) -> Result<Option<Write>, CatalogError> {
-        let mut ids = HashMap::new();
-        for variant in &mut input.variants {
-            let sku = variant.fields.sku.clone();
-            if let Some(owner) = self.owners.skus.get(&sku).filter(|id| **id != product.id) {
-                let id = Some(*owner);
-                return Err(CatalogError::SkuTaken { sku, id });
-            }
-            ids.insert(sku, variant.id);
-            variant
-                .fields
-                .image_ids
-                .retain(|id| product.images.iter().any(|image| image.id == *id));
-        }
-        let Some(mut write) = prepare(&self.catalog.ids, Some(product), input)? else {
-            return Ok(None);
-        };
-        for new in &mut write.variants {
-            new.id = ids.remove(&new.fields.sku).flatten().unwrap_or(new.id);
-        }
-        Ok(Some(write))
-    }
-
     fn step(&self, current: Product, write: Write) -> Step {
         Step::Write {
             write: Box::new(self.catalog.with_record(Some(&current), write)),
             current: Box::new(current),
         }
     }
-}
-
-/// Whether a partial undo would give the variants different options, such as `Size` for the old ones and `Length` for a newer one.
-fn mixes_options(product: &Product, input: &ProductInput, planned: &Planned) -> bool {
-    !planned.skips.is_empty()
-        && share_options(product.variants.iter().map(|variant| &variant.fields))
-        && !share_options(input.variants.iter().map(|variant| &variant.fields))
-}
-
-fn share_options<'a>(mut variants: impl Iterator<Item = &'a VariantFields>) -> bool {
-    let Some(first) = variants.next() else {
-        return true;
-    };
-    variants.all(|other| other.options.keys().eq(first.options.keys()))
-}
-
-fn is_as_created(input: &ProductInput, creation: &Recorded) -> bool {
-    let variants = input.variants.iter().map(|variant| &variant.fields);
-    creation.diff.fingerprint == Some(fingerprint(&input.fields, variants))
 }
 
 fn plan_deletion(product: Product, stocked: &HashSet<String>, planned: &mut Planned) {

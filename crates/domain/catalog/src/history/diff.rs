@@ -16,6 +16,8 @@ use crate::{
 
 /// The field that stands for a whole variant.
 pub(super) const VARIANT: &str = "variant";
+/// The field with the keys of a product's categories.
+pub(super) const CATEGORIES: &str = "categories";
 /// The field that stands for a product's images.
 const IMAGES: &str = "images";
 /// Maps whose entries count as fields, so that an edit of one attribute does not block the undo of another.
@@ -67,6 +69,10 @@ pub struct CatalogChange {
     pub subject: ChangeSubject,
     /// The changed fields; empty for a new or restored product.
     pub fields: Vec<FieldDiff>,
+    /// The changes of its stock: `on_hand.LOCATION`, `confirmed` for imported orders, and settings such as `backorder_limit`. They need
+    /// the scope `stock:read`, and a product's history leaves them out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub stock: Vec<FieldDiff>,
 }
 
 /// A field with its values before and after a change.
@@ -107,6 +113,17 @@ pub(crate) struct Diff {
     /// The importer's notes on a deleted product and on removed variants, by id.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     origins: BTreeMap<Uuid, Origin>,
+}
+
+impl ChangeSubject {
+    pub(super) fn updated(product_id: Uuid, name: String) -> Self {
+        Self {
+            kind: ChangeKind::Updated,
+            product_id: Some(product_id),
+            category: None,
+            name,
+        }
+    }
 }
 
 impl ChangeKind {

@@ -26,8 +26,8 @@ pub struct ActionInput {
     /// Ids of 1 to 25,000 products. An undo can leave them out to revert the whole action.
     #[schema(min_items = 1, max_items = 25_000)]
     pub product_ids: Option<Vec<Uuid>>,
-    /// `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo compares
-    /// values instead.
+    /// `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo keeps
+    /// later changes anyway.
     #[schema(value_type = Option<String>, format = DateTime)]
     pub unchanged_since: Option<Timestamp>,
 }
@@ -71,6 +71,9 @@ pub struct BulkOperation {
     /// For `undo`: the action to revert.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub action_id: Option<Uuid>,
+    /// For `undo`: whether to revert the action's changes of quantities and stock settings too. This requires the scope `stock:write`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stock: Option<bool>,
 }
 
 /// The types of bulk operations.
@@ -156,6 +159,7 @@ impl BulkOperation {
         let edit = match self.kind {
             OperationType::Delete => return Ok(Operation::Delete),
             OperationType::Undo => {
+                self.stock.take();
                 return take(&mut self.action_id, "action_id").map(Operation::Undo);
             }
             OperationType::SetPrice => {

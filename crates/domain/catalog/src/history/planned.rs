@@ -8,7 +8,8 @@ use stanchion_kernel::Uuid;
 use utoipa::ToSchema;
 
 use super::diff::{Diff, Values, category_values};
-use super::{CatalogChange, ChangeKind, ChangeSubject, FieldDiff, translations};
+use super::later::Later;
+use super::{CatalogChange, ChangeKind, ChangeSubject, FieldDiff, StockUndo, translations};
 use crate::{CatalogError, Category, CategoryEdit, FieldError, Product, Translations, Write};
 
 /// The plan for one product, or for the category that an undo concerns.
@@ -18,12 +19,22 @@ pub struct Planned {
     pub product_id: Uuid,
     /// The write; `None` if nothing changes.
     pub step: Option<Step>,
+    /// The changes of the stock that an undo reverts together with the step.
+    pub stock: Vec<StockUndo>,
     /// The changes that are left out.
     pub skips: Vec<SkippedChange>,
     /// Number of variants that the start or end of a sale does not reach, by market.
     pub missed_by_market: BTreeMap<String, usize>,
     pub(super) category: Option<String>,
     pub(super) name: String,
+    pub(super) later: Later,
+}
+
+/// The reason why an undo cannot delete a product or a variant.
+#[derive(Clone, Debug)]
+pub(super) struct Obstacle {
+    pub(super) reason: SkipReason,
+    pub(super) detail: String,
 }
 
 /// A write of a task. It is valid only for the state that it was planned for.
@@ -64,7 +75,8 @@ pub struct SkippedChange {
     pub category: Option<String>,
     /// Its name; empty for an unknown product.
     pub name: String,
-    /// The skipped field. Without one, the whole product or category stays as it is.
+    /// The skipped field. Without one, the whole product or category stays as it is, except that an undo hides a product that it
+    /// cannot delete. `stock` stands for all quantities and stock settings of a SKU.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub field: Option<String>,
@@ -125,6 +137,20 @@ impl SkipReason {
     }
 }
 
+impl From<SkipReason> for Obstacle {
+    fn from(reason: SkipReason) -> Self {
+        let detail = match reason {
+            SkipReason::Changed => "It was changed in the meantime.",
+            SkipReason::HasStock => "It has units on hand, in a cart or in an order.",
+            _ => reason.detail(),
+        };
+        Self {
+            reason,
+            detail: detail.to_owned(),
+        }
+    }
+}
+
 impl Planned {
     /// Creates the empty plan of a product that could not be read.
     pub fn unread(product_id: Uuid) -> Self {
@@ -134,15 +160,28 @@ impl Planned {
         }
     }
 
-    /// Describes the step for a preview.
+    /// Whether it changes the catalog or the stock.
+    pub fn has_effect(&self) -> bool {
+        self.step.is_some() || self.stock.iter().any(|undo| !undo.effect.is_empty())
+    }
+
+    /// Whether a variant's sale, in the shop or in a market, was set after the action that is undone.
+    pub fn has_later_sale(&self, variant: Uuid, market: Option<&str>) -> bool {
+        let field = market.map_or("sale".to_owned(), |key| format!("markets.{key}.sale"));
+        self.later.is_decided(Some(variant), &field)
+    }
+
+    /// Describes the effect for a preview.
     pub fn change(&self) -> Option<CatalogChange> {
-        let (kind, diff) = match self.step.as_ref()? {
-            Step::Write { current, write } => (
+        let (kind, diff) = match &self.step {
+            None if self.has_effect() => (ChangeKind::Updated, Diff::default()),
+            None => return None,
+            Some(Step::Write { current, write }) => (
                 ChangeKind::of_write(write),
                 Diff::of_write(Some(&**current), write),
             ),
-            Step::Delete(product) => (ChangeKind::Deleted, Diff::of_deletion(product)),
-            Step::Category(step) => (
+            Some(Step::Delete(product)) => (ChangeKind::Deleted, Diff::of_deletion(product)),
+            Some(Step::Category(step)) => (
                 ChangeKind::between(step.current.is_some(), !step.wanted.is_empty()),
                 step.diff(),
             ),
@@ -156,6 +195,11 @@ impl Planned {
         Some(CatalogChange {
             subject,
             fields: diff.fields,
+            stock: self
+                .stock
+                .iter()
+                .flat_map(|undo| undo.effect.clone())
+                .collect(),
         })
     }
 
@@ -167,6 +211,7 @@ impl Planned {
     /// Like [`Planned::skip`], with a more specific sentence for the merchant.
     pub fn refuse(&mut self, reason: SkipReason, detail: &str) {
         self.step = None;
+        self.stock.clear();
         self.skips = vec![SkippedChange {
             detail: detail.to_owned(),
             ..self.skipped(reason)
@@ -209,6 +254,26 @@ impl Planned {
             ..self.skipped(reason)
         };
         self.skips.push(skipped);
+    }
+
+    /// Reports that a SKU keeps its stock, or one of its settings, because of a later change.
+    pub fn skip_stock(&mut self, sku: &str, field: &str, detail: &str) {
+        self.skips.push(SkippedChange {
+            field: Some(field.to_owned()),
+            sku: Some(sku.to_owned()),
+            detail: detail.to_owned(),
+            ..self.skipped(SkipReason::Changed)
+        });
+    }
+
+    /// Reports that the product, or the variant that a change has added, is taken off sale because it cannot be deleted.
+    pub(super) fn skip_deletion(&mut self, obstacle: &Obstacle, added: Option<&FieldDiff>) {
+        self.skips.push(SkippedChange {
+            field: added.map(|diff| diff.field.clone()),
+            sku: added.and_then(|diff| diff.sku.clone()),
+            detail: format!("{} It is hidden instead of deleted.", obstacle.detail),
+            ..self.skipped(obstacle.reason)
+        });
     }
 
     /// Reports that a variant is left out. One report stands for all variants of the product, because most prices may be converted.

@@ -5,6 +5,8 @@ DELETE FROM stanchion_catalog.run_items WHERE ctid {in SELECT ctid FROM stanchio
 DELETE FROM stanchion_catalog.run_items WHERE rowid {in SELECT rowid FROM stanchion_catalog.run_items --? run_items !postgres
 DELETE FROM stanchion_catalog.changes WHERE ctid {in SELECT ctid FROM stanchion_catalog.changes --? changes postgres
 DELETE FROM stanchion_catalog.changes WHERE rowid {in SELECT rowid FROM stanchion_catalog.changes --? changes !postgres
+DELETE FROM stanchion_catalog.stock_changes WHERE ctid {in SELECT ctid FROM stanchion_catalog.stock_changes --? stock_changes postgres
+DELETE FROM stanchion_catalog.stock_changes WHERE rowid {in SELECT rowid FROM stanchion_catalog.stock_changes --? stock_changes !postgres
     WHERE id < $1 ORDER BY id LIMIT $2 --? actions
     WHERE action_id < $1 ORDER BY action_id LIMIT $2 --? !actions
     FOR UPDATE SKIP LOCKED --? postgres

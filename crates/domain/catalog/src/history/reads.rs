@@ -1,13 +1,16 @@
 //! Lists of actions, of changes, and of skipped changes.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 use stanchion_kernel::{Author, Timestamp, Uuid};
-use stanchion_store::query::Row;
+use stanchion_store::query::{Query, Row};
 use stanchion_store::{Statement, StoreError};
 use utoipa::ToSchema;
 
 use super::diff::Diff;
 use super::runs::{FINISHED, read_task};
+use super::stock::RecordedStock;
 use super::{
     Action, ActionKind, BulkOperation, CatalogChange, ChangeSubject, SkippedChange, read_kind,
     successor,
@@ -17,7 +20,9 @@ use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError, Page};
 
 /// Size after which a page ends. One change can be much larger than a typical page, so a number of rows is not enough of a bound.
-const PAGE_BYTES: i64 = 256 << 10;
+pub(super) const PAGE_BYTES: i64 = 256 << 10;
+/// Number at which an action's changes are no longer counted.
+const MAX_COUNTED: i64 = 10_000;
 /// Fingerprint for the cursors of actions.
 const ACTION_LIST: &[u8; 16] = b"history: actions";
 
@@ -26,7 +31,10 @@ pub(crate) static CHANGES: Statement = statement("history_changes", include_str!
 pub(crate) static SKIPS: Statement = statement("history_skips", include_str!("skips.sql"));
 pub(crate) static CHANGED_PRODUCTS: Statement = statement(
     "history_changes",
-    "SELECT DISTINCT product_id AS id FROM stanchion_catalog.changes WHERE action_id = $1 AND product_id >= $2 ORDER BY product_id LIMIT $3",
+    "SELECT DISTINCT product_id AS id
+    FROM stanchion_catalog.changes --? !stock
+    FROM stanchion_catalog.stock_changes --? stock
+    WHERE action_id = $1 AND product_id >= $2 ORDER BY product_id LIMIT $3",
 );
 
 /// One thing that an author has done to the catalog.
@@ -46,6 +54,8 @@ pub struct ActionView {
     pub created_at: Timestamp,
     /// Number of its changes, usually one for each product. Counting stops at 10,000.
     pub change_count: i64,
+    /// Whether it has changed quantities or stock settings, which an undo with `stock: true` reverts.
+    pub changes_stock: bool,
     /// One of its changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -113,9 +123,10 @@ pub(super) struct Recorded {
     pub(super) version: i64,
     /// It is empty if it cannot be read.
     pub(super) diff: Diff,
+    pub(super) action_id: Uuid,
     /// `None` once the action has expired.
     action: Option<Action>,
-    changed_at: Timestamp,
+    pub(super) changed_at: Timestamp,
 }
 
 impl Catalog {
@@ -187,20 +198,23 @@ impl Catalog {
         cursor: Option<&str>,
         limit: u32,
     ) -> Result<Page<HistoryEntry>, CatalogError> {
-        self.action(id).await?;
+        let action = self.action(id).await?;
         let from = self.read_cursor::<Uuid>(id.as_bytes(), cursor)?;
         let products = self
             .changed_products(id, from.unwrap_or_default(), limit + 1)
             .await?;
         let wanted = &products[..products.len().min(limit as usize)];
-        let (changes, covered) = self.recorded(id, wanted).await?;
+        let (changes, stock, covered) = self.recorded_with_stock(id, wanted).await?;
         let next_cursor = products
             .get(covered)
             .map(|next| self.cursors.write(id.as_bytes(), next));
-        let items = changes
+        let mut items: Vec<_> = changes
             .into_iter()
             .filter_map(Recorded::into_entry)
             .collect();
+        for recorded in stock {
+            action.add_stock(&mut items, recorded);
+        }
         Ok(Page { items, next_cursor })
     }
 
@@ -237,12 +251,28 @@ impl Catalog {
         from: Uuid,
         limit: u32,
     ) -> Result<Vec<Uuid>, StoreError> {
-        let query = CHANGED_PRODUCTS
-            .query()
-            .bind(action)
-            .bind(from)
-            .bind(i64::from(limit));
-        query.read(&self.store, read_id).await
+        let mut ids = BTreeSet::new();
+        for features in [&[][..], &["stock"]] {
+            let query = CHANGED_PRODUCTS
+                .query_with(features)
+                .bind(action)
+                .bind(from)
+                .bind(i64::from(limit));
+            ids.extend(query.read(&self.store, read_id).await?);
+        }
+        Ok(ids.into_iter().take(limit as usize).collect())
+    }
+
+    /// Like [`Catalog::recorded`], with the action's changes of the same products' stock.
+    pub(super) async fn recorded_with_stock(
+        &self,
+        action: Uuid,
+        products: &[Uuid],
+    ) -> Result<(Vec<Recorded>, Vec<RecordedStock>, usize), StoreError> {
+        let (mut changes, covered) = self.recorded(action, products).await?;
+        let (stock, covered) = self.recorded_stock(action, &products[..covered]).await?;
+        changes.retain(|change| products[..covered].contains(&change.id));
+        Ok((changes, stock, covered))
     }
 
     /// Reads an action's changes of the first of these sorted products, each product's newest first. Also returns how many of the
@@ -252,19 +282,9 @@ impl Catalog {
         action: Uuid,
         products: &[Uuid],
     ) -> Result<(Vec<Recorded>, usize), StoreError> {
-        let query = CHANGES
-            .query_with(&["action"])
-            .bind(action)
-            .bind(json(products))
-            .bind(PAGE_BYTES)
-            .bind(products.first().copied().unwrap_or_default())
-            .bind(products.last().copied().unwrap_or_default());
-        let (changes, has_more) = first_rows(query.read(&self.store, read_change).await?, u32::MAX);
-        let covered = match changes.last().filter(|_| has_more) {
-            Some(last) => products.partition_point(|id| *id <= last.id),
-            None => products.len(),
-        };
-        Ok((changes, covered))
+        let query = of_products(CHANGES.query_with(&["action"]), action, products);
+        let rows = query.read(&self.store, read_change).await?;
+        Ok(first_products(rows, products, |change| change.id))
     }
 }
 
@@ -281,17 +301,47 @@ impl ActionView {
             None => None,
         };
         let change_count: i64 = row.get("change_count")?;
+        let stock_product: Option<Uuid> = row.get("stock_product_id")?;
+        let example = match stock_product {
+            _ if change_count > 0 => Some(read_subject(row)?),
+            Some(id) => Some(ChangeSubject::updated(id, row.lossy_text("stock_name")?)),
+            None => None,
+        };
         Ok(Self {
             id: row.get("id")?,
             kind: read_kind(row, "action_kind")?,
             author_id: row.get("author_id")?,
             author_name: row.get("author_name")?,
             created_at: row.time("created_at")?,
-            change_count,
-            example: (change_count > 0).then(|| read_subject(row)).transpose()?,
+            change_count: MAX_COUNTED.min(change_count + row.get::<i64>("stock_count")?),
+            changes_stock: stock_product.is_some(),
+            example,
             operation: read_task(row)?.map(|task| task.operation),
             progress,
         })
+    }
+
+    /// Adds a change of the stock to its product's newest entry, or as an entry of its own. The entries are sorted by product.
+    fn add_stock(&self, entries: &mut Vec<HistoryEntry>, recorded: RecordedStock) {
+        let id = recorded.change.product_id;
+        let product_of = |entry: &HistoryEntry| entry.change.subject.product_id;
+        let at = entries.partition_point(|entry| product_of(entry) < Some(id));
+        if entries.get(at).and_then(product_of) != Some(id) {
+            let entry = HistoryEntry {
+                action_id: self.id,
+                action_kind: self.kind,
+                author_id: self.author_id.clone(),
+                author_name: self.author_name.clone(),
+                changed_at: self.created_at,
+                change: CatalogChange {
+                    subject: ChangeSubject::updated(id, recorded.name),
+                    fields: Vec::new(),
+                    stock: Vec::new(),
+                },
+            };
+            entries.insert(at, entry);
+        }
+        entries[at].change.stock.extend(recorded.change.fields);
     }
 }
 
@@ -307,16 +357,41 @@ impl Recorded {
             change: CatalogChange {
                 subject: self.subject,
                 fields: self.diff.fields,
+                stock: Vec::new(),
             },
         })
     }
 }
 
 /// A row with the number of rows that its statement has found, including those that did not fit.
-type Counted<T> = (T, i64);
+pub(super) type Counted<T> = (T, i64);
+
+/// Binds the parameters of a statement that reads an action's changes of some sorted products.
+pub(super) fn of_products(query: Query, action: Uuid, products: &[Uuid]) -> Query {
+    query
+        .bind(action)
+        .bind(json(products))
+        .bind(PAGE_BYTES)
+        .bind(products.first().copied().unwrap_or_default())
+        .bind(products.last().copied().unwrap_or_default())
+}
+
+/// Returns the rows of such a statement, and the number of products that they cover.
+pub(super) fn first_products<T>(
+    rows: Vec<Counted<T>>,
+    products: &[Uuid],
+    product_of: fn(&T) -> Uuid,
+) -> (Vec<T>, usize) {
+    let (rows, has_more) = first_rows(rows, u32::MAX);
+    let covered = match rows.last().filter(|_| has_more) {
+        Some(last) => products.partition_point(|id| *id <= product_of(last)),
+        None => products.len(),
+    };
+    (rows, covered)
+}
 
 /// Returns up to `limit` rows, and whether there are more.
-fn first_rows<T>(rows: Vec<Counted<T>>, limit: u32) -> (Vec<T>, bool) {
+pub(super) fn first_rows<T>(rows: Vec<Counted<T>>, limit: u32) -> (Vec<T>, bool) {
     let found = rows.first().map_or(0, |(_, found)| *found);
     let rows: Vec<T> = rows
         .into_iter()
@@ -349,13 +424,14 @@ fn read_subject(row: &Row<'_>) -> Result<ChangeSubject, StoreError> {
     })
 }
 
-fn read_change(row: &Row<'_>) -> Result<Counted<Recorded>, StoreError> {
+pub(super) fn read_change(row: &Row<'_>) -> Result<Counted<Recorded>, StoreError> {
     let has_action = row.get::<Option<String>>("action_kind")?.is_some();
     let change = Recorded {
         id: row.get("product_id")?,
         subject: read_subject(row)?,
         version: row.get("version")?,
         diff: serde_json::from_str(&row.lossy_text("diff")?).unwrap_or_default(),
+        action_id: row.get("action_id")?,
         action: has_action.then(|| read_action(row)).transpose()?,
         changed_at: row.time("changed_at")?,
     };

@@ -42,7 +42,10 @@ static ADD_RUN: Statement = statement(
 static PUT_ITEMS: Statement = statement(NAME, include_str!("put_items.sql"));
 pub(crate) static COUNT_CHANGED: Statement = statement(
     NAME,
-    "SELECT count(DISTINCT product_id) AS total FROM stanchion_catalog.changes WHERE action_id = $1",
+    "SELECT count(*) AS total FROM (
+        SELECT product_id FROM stanchion_catalog.changes WHERE action_id = $1
+        UNION SELECT product_id FROM stanchion_catalog.stock_changes WHERE action_id = $1
+    ) AS changed",
 );
 pub(crate) static UNFINISHED: Statement = statement(
     "action_unfinished",
@@ -108,6 +111,10 @@ impl Task {
     /// Whether it reverts another action.
     pub fn is_undo(&self) -> bool {
         self.operation.action_id.is_some()
+    }
+
+    pub(super) fn reverts_stock(&self) -> bool {
+        self.operation.stock == Some(true)
     }
 }
 

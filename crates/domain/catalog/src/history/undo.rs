@@ -1,22 +1,27 @@
 //! Reverts recorded values, without I/O.
 //!
 //! Suppose that an action has changed a price from 660 to 10. If the price is still 10, it becomes 660 again. If it is 660, someone has
-//! already corrected it, so a repeated undo does nothing. Any other price is a later decision, which is kept and reported.
+//! already corrected it, so a repeated undo does nothing. Any other price is a later decision, which is kept and reported. So is a price
+//! of 10 that someone has [set again](super::later).
 
 use std::collections::{HashMap, HashSet};
 use std::mem::take;
 use std::sync::LazyLock;
 
-use serde_json::Value;
-use stanchion_kernel::{Uuid, json};
+use serde_json::{Value, json};
+use stanchion_kernel::Uuid;
+use stanchion_kernel::json::from_value;
 use utoipa::PartialSchema;
 
 use super::diff::{
-    Diff, VARIANT, Values, category_values, flatten, is_same_variant, product_values, unflatten,
-    value_of,
+    CATEGORIES, Diff, VARIANT, Values, category_values, flatten, is_same_variant, product_values,
+    unflatten, value_of,
 };
+use super::later::{Later, category_keys, toggled_categories};
+use super::planned::Obstacle;
 use super::reads::Recorded;
 use super::{CategoryStep, ChangeKind, FieldDiff, Planned, SkipReason, Step, translations};
+use crate::tree::is_automatic;
 use crate::{CatalogError, Category, ProductFields, ProductInput, VariantFields, VariantInput};
 
 /// Two forms of one text, which must not be reverted separately.
@@ -26,7 +31,7 @@ static PRODUCT_FIELDS: LazyLock<HashSet<String>> = LazyLock::new(field_names::<P
 static VARIANT_FIELDS: LazyLock<HashSet<String>> = LazyLock::new(field_names::<VariantFields>);
 
 fn field_names<T: PartialSchema>() -> HashSet<String> {
-    let schema = serde_json::json!(T::schema());
+    let schema = json!(T::schema());
     let fields = schema["properties"].as_object().expect("a struct");
     fields.keys().cloned().collect()
 }
@@ -103,11 +108,11 @@ pub(super) fn restore(id: Uuid, diff: &Diff) -> Result<ProductInput, CatalogErro
     })
 }
 
-/// Reverts one update of a product. The variants with `stocked` SKUs are not removed.
+/// Reverts one update of a product. A variant whose SKU has an `obstacle` is disabled instead of removed.
 pub(super) fn revert_product(
     input: &mut ProductInput,
     diff: &Diff,
-    stocked: &HashSet<String>,
+    obstacle: impl Fn(&str) -> Option<Obstacle>,
     planned: &mut Planned,
 ) -> Result<(), CatalogError> {
     for fields in diff
@@ -133,6 +138,9 @@ pub(super) fn revert_product(
         let was_removed = is_whole && first.after.is_null();
         match variants.iter().position(|variant| variant.id == Some(id)) {
             None if was_added => {}
+            None if was_removed && planned.later.is_decided(Some(id), VARIANT) => {
+                planned.skip_field(SkipReason::Changed, first);
+            }
             None if was_removed => variants.push(removed_variant(id, first, diff)?),
             None => {
                 for field in fields {
@@ -141,11 +149,16 @@ pub(super) fn revert_product(
             }
             Some(_) if was_removed => {}
             Some(at) if was_added => {
-                let added: VariantFields = json::from_value(&first.after)?;
-                if !is_same_variant(&added, &variants[at].fields) {
-                    planned.skip_field(SkipReason::Changed, first);
-                } else if stocked.contains(&added.sku) {
-                    planned.skip_field(SkipReason::HasStock, first);
+                let mut added: VariantFields = from_value(&first.after)?;
+                added.enabled &= !planned.later.is_from_undo(Some(id), "enabled");
+                let found = if is_same_variant(&added, &variants[at].fields) {
+                    obstacle(&added.sku)
+                } else {
+                    Some(SkipReason::Changed.into())
+                };
+                if let Some(obstacle) = found {
+                    variants[at].fields.enabled = false;
+                    planned.skip_deletion(&obstacle, Some(first));
                 } else {
                     variants.remove(at);
                 }
@@ -175,12 +188,19 @@ pub(super) fn revert_category(
     if kind == ChangeKind::Updated && current.is_none() {
         return planned.skip(SkipReason::Missing);
     }
-    let wanted = revert(values.clone(), &change.diff.fields, planned);
+    // A product that names a deleted category creates it again, also if an undo restores that product. Nobody has chosen those values.
+    let is_replaceable = kind == ChangeKind::Deleted && current.is_some_and(is_automatic);
+    let start = if is_replaceable {
+        Values::new()
+    } else {
+        values.clone()
+    };
+    let wanted = revert(start, &change.diff.fields, planned);
     let is_blocked = match kind {
         ChangeKind::Created | ChangeKind::Restored => {
             !wanted.is_empty() || !planned.skips.is_empty()
         }
-        ChangeKind::Deleted => current.is_some() && wanted != values,
+        ChangeKind::Deleted => current.is_some() && !is_replaceable && wanted != values,
         ChangeKind::Updated => false,
     };
     if is_blocked {
@@ -198,10 +218,14 @@ fn revert(mut values: Values, fields: &[FieldDiff], planned: &mut Planned) -> Va
     let is_description = |diff: &FieldDiff| DESCRIPTIONS.contains(&diff.field.as_str());
     let keeps_description = fields
         .iter()
-        .any(|diff| is_description(diff) && has_changed(&values, diff));
+        .any(|diff| is_description(diff) && has_changed(&values, diff, &planned.later));
     for diff in fields {
-        if has_changed(&values, diff) || (keeps_description && is_description(diff)) {
-            planned.skip_field(SkipReason::Changed, diff);
+        if has_changed(&values, diff, &planned.later) || (keeps_description && is_description(diff))
+        {
+            match revert_categories(&values, diff, &planned.later) {
+                Some(keys) => drop(values.insert(diff.field.clone(), keys)),
+                None => planned.skip_field(SkipReason::Changed, diff),
+            }
         } else if diff.before.is_null() {
             values.remove(&diff.field);
         } else {
@@ -211,9 +235,40 @@ fn revert(mut values: Values, fields: &[FieldDiff], planned: &mut Planned) -> Va
     values
 }
 
-fn has_changed(values: &Values, diff: &FieldDiff) -> bool {
+fn has_changed(values: &Values, diff: &FieldDiff, later: &Later) -> bool {
     let value = value_of(values, &diff.field);
-    *value != diff.after && *value != diff.before
+    *value != diff.before
+        && (*value != diff.after || later.is_decided(diff.variant_id, &diff.field))
+}
+
+/// Reverts a change of a product's categories although others have been added or removed since. Returns `None` for any other field, and if
+/// a later change concerns the same categories or has chosen another main one.
+fn revert_categories(values: &Values, diff: &FieldDiff, later: &Later) -> Option<Value> {
+    if diff.field != CATEGORIES {
+        return None;
+    }
+    let before = category_keys(&diff.before);
+    let after = category_keys(&diff.after);
+    let mut keys = category_keys(value_of(values, CATEGORIES));
+    let toggled = toggled_categories(diff);
+    let is_kept =
+        |key: &&str| later.is_category_decided(key) && keys.contains(key) != before.contains(key);
+    let former_main = before.first().filter(|main| after.first() != Some(main));
+    let has_new_main = ![before.first(), after.first()].contains(&keys.first());
+    if toggled.is_empty() || toggled.iter().any(is_kept) || (former_main.is_some() && has_new_main)
+    {
+        return None;
+    }
+    keys.retain(|key| before.contains(key) || !toggled.contains(key));
+    for (at, key) in before.iter().enumerate() {
+        if toggled.contains(key) && !keys.contains(key) {
+            keys.insert(at.min(keys.len()), key);
+        }
+    }
+    if let Some(main) = former_main {
+        keys.sort_by_key(|key| key != main);
+    }
+    Some(json!(keys))
 }
 
 fn removed_variant(
@@ -223,7 +278,7 @@ fn removed_variant(
 ) -> Result<VariantInput, CatalogError> {
     let fields = VariantFields {
         origin: diff.origin(id),
-        ..json::from_value(&removal.before)?
+        ..from_value(&removal.before)?
     };
     Ok(VariantInput {
         id: Some(id),

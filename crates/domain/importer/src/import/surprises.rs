@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use stanchion_catalog::{Market, Markets, Product, Sale, Status, VariantFields, Write, currency};
-use stanchion_kernel::Timestamp;
+use stanchion_kernel::{Timestamp, Uuid};
 use unicode_normalization::UnicodeNormalization as _;
 
 use crate::plan::Row;
@@ -129,14 +129,16 @@ pub fn surprising_prices(
 }
 
 /// Returns the warnings about an undo's write. If a price was 10 instead of 660 when a sale took 20 % off, shoppers would still pay 8.
+///
+/// `is_later` says whether a variant's sale, in the shop or in a market, is newer than the price that is undone. It may then be computed from it.
 pub fn kept_sales(
     current: &Product,
     write: &Write,
     markets: &Markets,
     now: Timestamp,
+    is_later: impl Fn(Uuid, Option<&str>) -> bool,
 ) -> Vec<Warning> {
-    let message =
-        "A sale would continue at less than half of the restored price. End it or change it too.";
+    let message = "A sale would keep its price, although that may be based on the price that is undone. End it or change it too.";
     let mut warnings = Vec::new();
     let status = write.fields.status;
     for variant in &write.variants {
@@ -149,8 +151,9 @@ pub fn kept_sales(
                 && let Some(sale) = new.sale
                 && old.sale == Some(sale)
                 && !has_ended(&sale, now)
-                && (sale.price..new.regular_price).contains(&old.regular_price)
-                && sale.price.saturating_mul(BULK_PRICE_FACTOR) < new.regular_price
+                && old.regular_price != new.regular_price
+                && (is_later(variant.id, list.market.map(|market| market.key.as_str()))
+                    || becomes_too_cheap(sale.price, old.regular_price, new.regular_price))
             {
                 warnings.push(Warning {
                     message: message.to_owned(),
@@ -161,6 +164,12 @@ pub fn kept_sales(
         }
     }
     warnings
+}
+
+/// Whether a higher regular price leaves a sale at less than half of it.
+fn becomes_too_cheap(sale_price: i64, old_price: i64, new_price: i64) -> bool {
+    (sale_price..new_price).contains(&old_price)
+        && sale_price.saturating_mul(BULK_PRICE_FACTOR) < new_price
 }
 
 /// Compares a write with the stored product. Returns each finding with its line, its kind and an example.

@@ -12,14 +12,17 @@ impl Decider {
         self.check_past(adjust.occurred_at)?;
         self.check_locations(&[location])?;
         let current = self.own_stock(&adjust.sku, adjust.if_version)?;
-        let kind = if adjust.delta > 0 {
+        let kind = if adjust.is_correction {
+            check_bounds(&current, location, adjust.delta)?;
+            MovementKind::Counted
+        } else if adjust.delta > 0 {
             check_bounds(&current, location, adjust.delta)?;
             MovementKind::Received
         } else {
             MovementKind::Adjusted
         };
         let entry = Entry {
-            occurred_at: adjust.occurred_at,
+            occurred_at: adjust.occurred_at.filter(|_| kind.is_physical()),
             ..Entry::on_shelf(kind, location, adjust.delta, adjust.reason.as_deref())
         };
         Ok(Outcome::Changed(self.restock(&adjust.sku, entry)))

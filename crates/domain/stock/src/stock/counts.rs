@@ -40,6 +40,15 @@ pub enum Counted {
     Invalid(Invalid),
 }
 
+/// A row before and after a command, both read under its lock.
+#[derive(Clone, Debug)]
+pub struct RowChange {
+    /// The row before.
+    pub before: StockRow,
+    /// The row afterwards.
+    pub after: StockRow,
+}
+
 /// Counts for one transaction, each with its index in the call.
 type Part<'a> = Vec<(usize, &'a Count)>;
 
@@ -64,7 +73,34 @@ impl Stock {
         &self,
         counts: &[Count],
         reason: Option<&str>,
+        tx: Option<&mut dyn Transaction>,
+    ) -> Result<Vec<Counted>, StockError> {
+        self.count_all(counts, reason, tx, None).await
+    }
+
+    /// Like [`Stock::count`], and also returns each changed row as it was before and after its count.
+    ///
+    /// # Errors
+    /// As for [`Stock::count`].
+    pub async fn count_with_changes(
+        &self,
+        counts: &[Count],
+        reason: Option<&str>,
+        tx: &mut dyn Transaction,
+    ) -> Result<(Vec<Counted>, Vec<RowChange>), StockError> {
+        let mut changes = Vec::new();
+        let results = self
+            .count_all(counts, reason, Some(tx), Some(&mut changes))
+            .await?;
+        Ok((results, changes))
+    }
+
+    async fn count_all(
+        &self,
+        counts: &[Count],
+        reason: Option<&str>,
         mut tx: Option<&mut dyn Transaction>,
+        mut changes: Option<&mut Vec<RowChange>>,
     ) -> Result<Vec<Counted>, StockError> {
         check_reason(reason)?;
         let unsettled = |count: &Count| {
@@ -80,14 +116,22 @@ impl Stock {
         let mut waits = Waits::default();
         let mut conflicts = 0;
         while let Some(part) = parts.pop() {
-            let command = |(_, count): &(usize, &Count)| self.count_command(count, reason);
-            let mut batch = self
-                .engine
-                .batch(part.iter().map(command).collect::<Vec<_>>());
+            let mut commands = Vec::new();
+            for (_, count) in &part {
+                if changes.is_some() {
+                    let read = Action::Configure(Configure::nothing(&count.sku));
+                    commands.push(self.command(read, None));
+                }
+                commands.push(self.count_command(count, reason));
+            }
+            let mut batch = self.engine.batch(commands);
             batch.lock_wait = Some(LOCK_WAIT);
             match self.engine.backend.decide(reborrow(&mut tx), batch).await {
-                Ok(outcomes) => {
+                Ok(mut outcomes) => {
                     conflicts = 0;
+                    if let Some(changes) = &mut changes {
+                        outcomes = take_changes(outcomes, changes);
+                    }
                     for ((at, _), outcome) in part.into_iter().zip(outcomes) {
                         results[at] = counted(outcome)?;
                     }
@@ -162,14 +206,8 @@ impl Stock {
         mut skus: Vec<String>,
     ) -> Result<bool, StoreError> {
         for is_first in [true, false] {
-            // A command without settings only renews the copy.
-            let command = |sku: &String| {
-                let configure = Configure {
-                    sku: sku.clone(),
-                    ..Configure::default()
-                };
-                Command::new(Action::Configure(configure), None)
-            };
+            let command =
+                |sku: &String| Command::new(Action::Configure(Configure::nothing(sku)), None);
             let mut batch = self
                 .engine
                 .batch(skus.iter().map(command).collect::<Vec<_>>());
@@ -221,6 +259,20 @@ impl Stock {
         // A row that another client is adding cannot be seen.
         Ok(vec![part.split_off(part.len() / 2), part])
     }
+}
+
+/// Takes outcomes that alternate between the read of a row and its count. Returns those of the counts, and adds their changes.
+fn take_changes(outcomes: Vec<Outcome>, changes: &mut Vec<RowChange>) -> Vec<Outcome> {
+    let mut of_counts = Vec::new();
+    let mut outcomes = outcomes.into_iter();
+    while let (Some(read), Some(outcome)) = (outcomes.next(), outcomes.next()) {
+        if let (Outcome::Changed(before), Outcome::Changed(after)) = (read, &outcome) {
+            let after = after.clone();
+            changes.push(RowChange { before, after });
+        }
+        of_counts.push(outcome);
+    }
+    of_counts
 }
 
 fn counted(outcome: Outcome) -> Result<Counted, StoreError> {

@@ -4,13 +4,14 @@
 //! locked, invalid or damaged product cannot hold up the others. Only an outage of the whole database makes a run wait.
 
 pub(crate) mod preview;
+mod stock;
 
 use std::collections::HashSet;
 use std::slice;
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_catalog::history::{Planned, Run, SkipReason, Step, Task};
+use stanchion_catalog::history::{Planned, Run, SkipReason, SkippedChange, Step, Task};
 use stanchion_catalog::{CatalogError, Precondition, Write};
 use stanchion_guard::Switch;
 use stanchion_kernel::Uuid;
@@ -81,7 +82,7 @@ impl Products {
         if ids.is_empty() {
             return self.commit_steps(&mut run, &[]).await?;
         }
-        let Ok(batch) = self.plan_batch(&run.task, &ids).await else {
+        let Ok(batch) = self.plan_batch(&run.task, &ids, None).await else {
             return self.isolate_failure(&mut run, &ids).await;
         };
         let groups: Vec<&[Planned]> = batch
@@ -96,9 +97,17 @@ impl Products {
         Ok(())
     }
 
-    /// Plans the first of these products, at least one.
-    async fn plan_batch(&self, task: &Task, ids: &[Uuid]) -> Result<Vec<Planned>, ShopError> {
-        let batch = self.shop.catalog().load_batch(task, ids).await?;
+    /// Plans the first of these products, at least one. After a `refusal`, an undo hides what it would delete.
+    async fn plan_batch(
+        &self,
+        task: &Task,
+        ids: &[Uuid],
+        refusal: Option<&SkippedChange>,
+    ) -> Result<Vec<Planned>, ShopError> {
+        let mut batch = self.shop.catalog().load_batch(task, ids).await?;
+        if let Some(refusal) = refusal {
+            batch.forbid_deletions(refusal);
+        }
         let skus = batch.protected_skus();
         let mut stocked = HashSet::new();
         if !skus.is_empty() {
@@ -109,18 +118,41 @@ impl Products {
                     .map(|row| row.sku),
             );
         }
-        Ok(batch.plan(&stocked))
+        let reversals = self.plan_reversals(&batch).await?;
+        reversals.update_stocked(&mut stocked);
+        let mut plans = batch.plan(&stocked);
+        for planned in &mut plans {
+            reversals.add_to(planned);
+        }
+        Ok(plans)
     }
 
     /// Writes a run's next products one by one. It skips the first that fails and stops there, so that the other runs get their turn.
     async fn isolate_failure(&self, run: &mut Run, ids: &[Uuid]) -> Result<(), ShopError> {
         for &id in ids {
             if let Some((mut planned, error)) = self.commit_alone(run, id).await? {
+                let can_hide = run.task.is_undo() && deletes_variants(&planned);
                 explain(&mut planned, &error);
+                if can_hide && self.commit_hidden(run, &planned).await? {
+                    return Ok(());
+                }
                 return self.commit_steps(run, &[planned]).await?;
             }
         }
         Ok(())
+    }
+
+    /// Undoes a product without deleting it or its variants, because that was `refused`. Returns whether this has worked.
+    async fn commit_hidden(&self, run: &mut Run, refused: &Planned) -> Result<bool, ShopError> {
+        let ids = [refused.product_id];
+        match self
+            .plan_batch(&run.task, &ids, refused.skips.first())
+            .await
+        {
+            Ok(plans) => Ok(self.commit_steps(run, &plans).await?.is_ok()),
+            Err(error) if is_outage(&error) => Err(error),
+            Err(_) => Ok(false),
+        }
     }
 
     /// Writes one product. If that is impossible although the database works, it returns the plan with its error.
@@ -131,7 +163,7 @@ impl Products {
     ) -> Result<Option<(Planned, ShopError)>, ShopError> {
         let mut attempts = 1..ATTEMPTS;
         loop {
-            let planned = match self.plan_batch(&run.task, &[id]).await {
+            let planned = match self.plan_batch(&run.task, &[id], None).await {
                 Ok(mut batch) => batch.pop().ok_or_else(stale)?,
                 Err(error) if is_outage(&error) => return Err(error),
                 Err(error) => return Ok(Some((Planned::unread(id), error))),
@@ -180,7 +212,7 @@ impl Products {
         let mut tx = self.shop.begin().await?;
         tx.shorten_lock_timeout().await?;
         let advanced = self.shop.catalog().advance_run(&mut tx, run, group).await?;
-        let mut written = match Box::pin(self.apply_steps(&mut tx, &steps, write_off)).await {
+        let mut written = match Box::pin(self.apply_steps(&mut tx, group, write_off)).await {
             Ok(bundles) => bundles,
             Err(error) => {
                 tx.rollback().await?;
@@ -198,6 +230,8 @@ impl Products {
                 written.push(current.id);
             }
         }
+        let restocked = group.iter().filter(|planned| !planned.stock.is_empty());
+        written.extend(restocked.map(|planned| planned.product_id));
         self.shared.cache.apply_write(written).await;
         Ok(Ok(()))
     }
@@ -206,25 +240,30 @@ impl Products {
     async fn apply_steps(
         &self,
         tx: &mut Tx,
-        steps: &[&Step],
+        group: &[Planned],
         write_off: WriteOff,
     ) -> Result<Vec<Uuid>, ShopError> {
         let mut shared = Vec::new();
         let mut bundles = Vec::new();
-        for step in steps {
-            match step {
-                Step::Write { write, .. } if write.reaches_stock() => {
+        for planned in group {
+            self.revert_counts(tx, planned).await?;
+            match &planned.step {
+                Some(Step::Write { write, .. }) if can_share(planned) => {
+                    shared.push(Write::clone(write));
+                }
+                Some(Step::Write { write, .. }) => {
                     let writes: Arc<[Write]> = Arc::from([Write::clone(write)]);
                     let stored = self.write_in(tx, &writes, write_off).await?;
                     bundles.extend(stored.ok_or_else(stale)?.bundles);
+                    self.revert_write_offs(tx, planned).await?;
                     self.start_tracking(tx, write).await?;
                 }
-                Step::Write { write, .. } => shared.push(Write::clone(write)),
-                Step::Delete(product) => {
+                Some(Step::Delete(product)) => {
                     let unchanged = Precondition::Read(vec![product.revision]);
                     self.delete_in(tx, product, &unchanged, write_off).await?;
                 }
-                Step::Category(step) => self.shop.catalog().revert_category(tx, step).await?,
+                Some(Step::Category(step)) => self.shop.catalog().revert_category(tx, step).await?,
+                None => self.revert_write_offs(tx, planned).await?,
             }
         }
         if self
@@ -243,9 +282,18 @@ impl Products {
 /// Whether a product can share its transaction, because it locks no stock that buyers would wait for.
 fn can_share(planned: &Planned) -> bool {
     match &planned.step {
+        _ if !planned.stock.is_empty() => false,
         None => true,
         Some(Step::Write { write, .. }) => !write.reaches_stock(),
         Some(Step::Delete(_) | Step::Category(_)) => false,
+    }
+}
+
+fn deletes_variants(planned: &Planned) -> bool {
+    match &planned.step {
+        Some(Step::Write { write, .. }) => !write.removed.is_empty(),
+        Some(Step::Delete(_)) => true,
+        Some(Step::Category(_)) | None => false,
     }
 }
 

@@ -112,7 +112,7 @@ impl Products {
                 bundles = stored.bundles;
             }
             // Buyers of these SKUs wait from here until the commit.
-            counts.apply(self.shop.stock(), &mut tx).await?;
+            counts.apply(&self.shop, &mut tx).await?;
             if let Some(writes) = &write {
                 self.start_tracking(&mut tx, &writes[0]).await?;
             }
@@ -144,11 +144,8 @@ impl Products {
                 return Ok(None);
             };
             if !counts.is_empty() {
-                let counted = self
-                    .shop
-                    .stock()
-                    .count(counts, Some("import"), Some(&mut tx));
-                counted.await?.into_iter().try_for_each(applied)?;
+                let counted = self.shop.count(&mut tx, counts, "import").await?;
+                counted.into_iter().try_for_each(applied)?;
             }
             self.start_tracking(&mut tx, write).await?;
             tx.commit().await?;
@@ -169,7 +166,7 @@ impl Products {
         counts: &Counts,
     ) -> Result<Product, ShopError> {
         let stored = self.write_in(tx, writes, WriteOff::Forbidden).await?;
-        counts.apply(self.shop.stock(), tx).await?;
+        counts.apply(&self.shop, tx).await?;
         Ok(writes[0].applied_to(None, stored.ok_or_else(stale)?.saved))
     }
 
@@ -216,7 +213,11 @@ impl Products {
             }
         }
         for variant in &write.removed {
-            write_off.check(stock.rename(&variant.fields.sku, None, tx).await?)?;
+            write_off.check(
+                self.shop
+                    .write_off(tx, write.id, &variant.fields.sku)
+                    .await?,
+            )?;
         }
         for variant in &write.variants {
             if let Some(from) = variant.former_sku() {
@@ -254,12 +255,8 @@ impl Products {
     ) -> Result<(), ShopError> {
         let stock = self.shop.stock();
         if write_off == WriteOff::Forbidden {
-            // Without settings, this reads the row under its lock, and sees whether this transaction has already moved its units away.
-            let unchanged = Configure {
-                sku: to.to_owned(),
-                ..Configure::default()
-            };
-            write_off.check(stock.configure(unchanged, Some(tx)).await?)?;
+            // Only a read in this transaction sees whether it has already moved these units away.
+            write_off.check(stock.configure(Configure::nothing(to), Some(tx)).await?)?;
         }
         stock.rename(from, Some(to), tx).await?;
         Ok(())

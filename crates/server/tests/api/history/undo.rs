@@ -55,7 +55,7 @@ async fn an_undo_keeps_later_changes_and_can_be_undone(shop: Shop) {
 
 async fn an_import_is_one_action_and_its_undo_touches_no_quantity(shop: Shop) {
     shop.create("a", json!({})).await;
-    let file = "sku,name,price\na,Lamp,1.00\nb,Stocked,2.00\nc,Edited,3.00\nd,Untouched,4.00";
+    let file = "sku,name,price,status\na,Lamp,1.00,active\nb,Stocked,2.00,active\nc,Edited,3.00,active\nd,Untouched,4.00,active";
     shop.import(file).await;
     let import = shop.last_action().await;
     assert_eq!(import["kind"], "import");
@@ -77,6 +77,12 @@ async fn an_import_is_one_action_and_its_undo_touches_no_quantity(shop: Shop) {
         shop.variants("/regular_price").await,
         json!([4999, 200, 300])
     );
+    for slug in ["stocked", "edited"] {
+        assert_eq!(
+            shop.get(&format!("/v1/products/{slug}")).await["status"],
+            "draft"
+        );
+    }
     assert_eq!(shop.get("/v1/stock/b").await["on_hand"], 5);
 }
 
@@ -123,8 +129,9 @@ async fn an_undo_waits_for_carts_and_unshipped_orders(shop: Shop) {
     shop.post(&confirm, &json!({})).fetch().ok().await;
     assert_eq!(
         shop.undo(&creation).await["skips"][0]["detail"],
-        "An order of card has not been shipped yet."
+        "An order of card has not been shipped yet. It is hidden instead of deleted."
     );
+    assert_eq!(shop.world.get("/v1/products/card").status().await, 404);
     assert_eq!(shop.undo(&renaming).await["skips"], json!([]));
     assert_eq!(shop.get("/v1/stock/a").await["confirmed"], 1);
 }
@@ -163,8 +170,11 @@ async fn deleted_products_are_restored_unless_their_skus_are_in_use(shop: Shop) 
         ids[1]
     );
     assert_eq!(shop.get("/v1/stock/a").await["on_hand"], 0);
-    shop.undo(&restore).await;
+    let removal = shop.undo(&restore).await;
     assert_eq!(shop.variants("/sku").await, json!(["taken"]));
+    // The first pass has hidden the component, and the second one has deleted it.
+    assert_eq!(shop.undo(&removal).await["skips"], json!([]));
+    assert_eq!(shop.get("/v1/products/lamp-a").await["status"], "active");
 }
 
 async fn changes_of_variants_and_categories_are_undone(shop: Shop) {

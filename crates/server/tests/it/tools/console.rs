@@ -137,6 +137,7 @@ journeys! {
     prices_and_stock_are_edited_in_a_table_without_undoing_other_changes: on_empty_server("table"),
     a_selection_is_previewed_changed_once_exported_and_deleted: on_empty_server("bulk"),
     the_history_names_who_changed_a_price_and_restores_a_product: on_empty_server("history"),
+    a_wrong_file_of_fifty_products_with_quantities_is_undone: on_empty_server("wrongFile"),
     a_wrong_price_on_five_thousand_variants_is_undone: on_empty_server("mistake"),
     the_catalog_is_edited_in_a_spreadsheet_with_a_preview: on_empty_server("spreadsheet"),
     a_suppliers_files_are_mapped_and_what_they_lack_is_withdrawn: on_empty_server("supplier"),

@@ -1,6 +1,6 @@
 // Shows changes with their values before and after, and those that an action has skipped.
 import { h } from "../../lib/dom.js";
-import { plural, words } from "../../lib/format.js";
+import { dateTime, plural, words } from "../../lib/format.js";
 import { withCode } from "../../lib/forms.js";
 import { href } from "../../lib/router.js";
 import { shopMoney } from "../../lib/shop.js";
@@ -16,8 +16,17 @@ import { describeRule } from "../categories/conditions.js";
 const MAX_FIELDS = 8;
 const MAX_CHARACTERS = 200;
 
+/** @type {Record<string, string>} */
+const STOCK_LABELS = {
+  "on_hand.default": "Quantity",
+  confirmed: "In unshipped orders",
+  low_stock: "Low-stock threshold",
+};
+
 /** The history writes `attributes.color`, where an import writes `attributes/color`. @param {string} field */
-const fieldLabel = (field) => labelOf(field.replace(".", "/"));
+const fieldLabel = (field) =>
+  STOCK_LABELS[field] ??
+  labelOf(field.replace(/^on_hand\./, "quantity/").replace(".", "/"));
 
 /** A translation's value is `{ text, html, original }`, with a hash of the original. @param {string} field */
 const isTranslation = (field) => field.startsWith("translations.");
@@ -41,6 +50,8 @@ function valueText(value, path, tree) {
         .flat()
         .map((key) => tree.title(key))
         .join(", ");
+    case "restock_expected_at":
+      return dateTime(value);
     case "rule":
       return describeRule(value, tree);
     case "featured":
@@ -86,14 +97,9 @@ function beforeAndAfter({ field, before, after }, tree) {
 }
 
 /** @param {Change} change @param {Tree} tree @returns {Child} */
-export function describeChange({ kind, fields }, tree) {
-  if (kind !== "updated")
-    return stateBadge(kind, {
-      created: "good",
-      restored: "good",
-      deleted: "bad",
-    });
-  const lines = fields.map((difference) => [
+export function describeChange({ kind, fields, stock = [] }, tree) {
+  const isUpdate = kind === "updated";
+  const lines = [...(isUpdate ? fields : []), ...stock].map((difference) => [
     h("dt", {}, fieldLabel(difference.field)),
     h(
       "dd",
@@ -106,7 +112,9 @@ export function describeChange({ kind, fields }, tree) {
     h("dl", { class: "field-changes" }, content);
   const further = lines.splice(MAX_FIELDS);
   return [
-    list(lines),
+    !isUpdate &&
+      stateBadge(kind, { created: "good", restored: "good", deleted: "bad" }),
+    lines.length > 0 && list(lines),
     further.length > 0 &&
       folded(plural(further.length, "more change"), list(further)),
   ];

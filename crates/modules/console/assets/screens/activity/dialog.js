@@ -219,7 +219,8 @@ function renderPreview(
     changed === 0 && !isPartial && "This changes nothing.",
     changed > 0 && `This changes ${plural(changed, "item")}.`,
     (changes.length < changed ||
-      changes.flatMap(({ fields }) => fields).length >= SAMPLE_SIZE) &&
+      changes.flatMap(({ fields, stock = [] }) => [...fields, ...stock])
+        .length >= SAMPLE_SIZE) &&
       "The preview shows only the first changes.",
     skipped > 0 && `Changes to ${plural(skipped, "item")} will be skipped.`,
   ].filter(Boolean);

@@ -1,12 +1,16 @@
 // Undoes an action, or its change to one product. Restoring a product is undoing its deletion.
-import { hasInput } from "../../lib/forms.js";
+import { api, can } from "../../lib/api.js";
+import { checkbox, hasInput } from "../../lib/forms.js";
 import { button, toast } from "../../lib/ui.js";
 import { actionDialog } from "./dialog.js";
 
 const HINTS = {
-  Undo: "This brings back the earlier values, except those that have been changed again since. Anything that the change created is deleted. Quantities stay as they are.",
-  Restore:
-    "A deleted product comes back with its variants and images. Its stock was written off, so enter the quantities again.",
+  Undo: "This brings back the earlier values, except those that have been changed again since. Anything that the change created is deleted, or hidden if that is not possible.",
+  Restore: "A deleted product comes back with its variants and images.",
+};
+const STOCK_LABELS = {
+  Undo: "Also take back its changes to the stock. Units sold since then stay sold.",
+  Restore: "Also bring back the stock that was written off.",
 };
 
 /** @param {View} view @param {import("../categories/model.js").Tree} tree
@@ -20,11 +24,26 @@ export function undoButton(
   async function undo() {
     // The page is loaded again afterwards.
     if (hasInput()) return toast("Save or cancel your changes first.", "warn");
+    const { changes_stock } = await api.get("/v1/actions/{id}", {
+      path: { id: actionId },
+      signal: view.signal,
+    });
+    const offersStock = changes_stock && can("stock:write");
     const { mayHaveStarted } = await actionDialog(
       {
         title: verb,
-        hint: HINTS[verb],
-        operation: () => ({ type: "undo", action_id: actionId }),
+        hint:
+          changes_stock && !offersStock
+            ? `${HINTS[verb]} Quantities stay as they are, because you may not change the stock.`
+            : HINTS[verb],
+        controls: () =>
+          offersStock &&
+          checkbox(STOCK_LABELS[verb], { name: "stock", checked: true }),
+        operation: ({ stock }) => ({
+          type: "undo",
+          action_id: actionId,
+          stock: stock ? true : undefined,
+        }),
         label: () => `${verb} now`,
       },
       productIds,

@@ -290,7 +290,7 @@ function actions(product, form, archive) {
       h(
         "p",
         {},
-        `${all} will be deleted, including the images, and ${units} will be written off. For 30 days, you can restore it under Activity, but without its stock. If you only want to stop selling it, archive the product instead.`,
+        `${all} will be deleted, including the images, and ${units} will be written off. For 30 days, you can restore it under Activity. If you only want to stop selling it, archive the product instead.`,
       ),
     );
     if (!isDeleted) return;

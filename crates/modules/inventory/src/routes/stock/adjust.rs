@@ -80,6 +80,7 @@ pub(crate) async fn adjust_stock(
             location: input.value.location,
             reason: input.value.reason,
             occurred_at: input.value.occurred_at,
+            is_correction: false,
             if_version: required_version(inventory.shop.host(), &sku, &headers)?,
             key,
             sku,

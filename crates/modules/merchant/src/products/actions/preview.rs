@@ -48,7 +48,7 @@ pub(crate) struct ActionPreview {
 #[derive(Serialize, ToSchema)]
 struct ActionWarning {
     /// `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. An undo warns only
-    /// of a `kept_sale`, whose price is less than half of the restored one.
+    /// of a `kept_sale`, which is newer than the price that is undone, or less than half of the restored one.
     kind: String,
     /// Explanation, as a sentence.
     message: String,
@@ -79,11 +79,13 @@ impl Products {
             if ids.is_empty() || clock.monotonic() > deadline {
                 return Ok(preview);
             }
-            for planned in self.plan_batch(&selection.task, &ids).await? {
+            for planned in self.plan_batch(&selection.task, &ids, None).await? {
                 last = Some(planned.product_id);
                 if let Some(Step::Write { current, write }) = &planned.step {
                     let warnings = if selection.task.is_undo() {
-                        kept_sales(current, write, &markets, preview.previewed_at)
+                        let is_later =
+                            |id, market: Option<&str>| planned.has_later_sale(id, market);
+                        kept_sales(current, write, &markets, preview.previewed_at, is_later)
                     } else {
                         surprising_prices(current, write, &markets, preview.previewed_at)
                     };
@@ -100,7 +102,7 @@ impl Products {
 impl ActionPreview {
     fn add(&mut self, planned: Planned) {
         self.checked += 1;
-        self.changed += i64::from(planned.step.is_some());
+        self.changed += i64::from(planned.has_effect());
         self.skipped += i64::from(!planned.skips.is_empty());
         match &planned.step {
             Some(Step::Write { write, .. }) => {
@@ -112,12 +114,15 @@ impl ActionPreview {
         let shown: usize = self
             .changes
             .iter()
-            .map(|change| change.fields.len().max(1))
+            .map(|change| (change.fields.len() + change.stock.len()).max(1))
             .sum();
         if shown < SAMPLE_SIZE
             && let Some(mut change) = planned.change()
         {
             change.fields.truncate(SAMPLE_SIZE - shown);
+            change
+                .stock
+                .truncate(SAMPLE_SIZE - shown - change.fields.len());
             self.changes.push(change);
         }
         for (market, missed) in planned.missed_by_market {

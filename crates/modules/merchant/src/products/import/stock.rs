@@ -12,13 +12,14 @@ use stanchion_store::Tx;
 
 use super::{Target, invalid, to_catalog};
 use crate::WriteOff;
+use crate::products::retried;
 
 impl Target {
     /// Counts the stock of existing variants, or foresees the results in a dry run.
     pub(super) async fn count(&self, counts: &[Count]) -> Result<Vec<Counted>, CatalogError> {
         let sales = Sales::new(self.products.shop.clone());
         let mut results = Vec::new();
-        for counts in counts.chunks(COUNT_CHUNK) {
+        for counts in chunks_of_whole_skus(counts) {
             if self.dry_run {
                 let counted = self.products.shop.stock().preview_counts(counts).await;
                 let counted = counted.map_err(to_catalog)?;
@@ -95,10 +96,22 @@ impl Target {
         Ok(true)
     }
 
-    async fn configure(&self, limit: &Configure) -> Result<StockRow, CatalogError> {
-        let sales = Sales::new(self.products.shop.clone());
-        let configure = || sales.configure(limit.clone());
-        let configured = self.products.shop.retry_while_busy(configure).await;
+    async fn configure(&self, limit: &Configure) -> Result<(), CatalogError> {
+        let shop = &self.products.shop;
+        let attempt = || async {
+            shop.check_writable()?;
+            let mut tx = shop.begin_with_reads().await?;
+            let locked = shop
+                .catalog()
+                .lock_skus(&mut tx, &[&limit.sku], true)
+                .await?;
+            if locked.is_empty() {
+                return Err(ShopError::UnknownSkus(vec![limit.sku.clone()]));
+            }
+            shop.configure(&mut tx, vec![limit.clone()]).await?;
+            Ok(tx.commit().await?)
+        };
+        let configured = shop.retry_while_busy(|| retried(attempt)).await;
         configured.map_err(to_catalog)
     }
 
@@ -129,20 +142,16 @@ impl Target {
         tx: &mut Tx,
         stocks: &[&StatedStock],
     ) -> Result<(), CatalogError> {
-        let stock = self.products.shop.stock();
+        let shop = &self.products.shop;
         let limits: Vec<_> = stocks
             .iter()
             .filter_map(|stock| new_limit(stock, None))
             .collect();
         if !limits.is_empty() {
-            let results = stock.configure_all(limits, tx).await.map_err(to_catalog)?;
-            results
-                .into_iter()
-                .try_for_each(|result| result.map(drop))
-                .map_err(to_catalog)?;
+            shop.configure(tx, limits).await.map_err(to_catalog)?;
         }
         let counts: Vec<_> = stocks.iter().filter_map(|stock| new_count(stock)).collect();
-        let counted = stock.count(&counts, Some(IMPORT_REASON), Some(tx)).await;
+        let counted = shop.count(tx, &counts, IMPORT_REASON).await;
         counted
             .map_err(to_catalog)?
             .into_iter()
@@ -172,7 +181,7 @@ impl Target {
                 }
                 Some(limit) if !self.dry_run => match self.configure(&limit).await {
                     Err(error @ CatalogError::Store(_)) => return Err(error),
-                    result => result.map(|_| true),
+                    result => result.map(|()| true),
                 },
                 limit => Ok(limit.is_some()),
             });
@@ -222,6 +231,19 @@ impl Target {
         }
         Ok(results)
     }
+}
+
+/// Divides counts into transactions. One SKU's locations stay together, or an undo would take some of them for a later count.
+fn chunks_of_whole_skus(mut counts: &[Count]) -> Vec<&[Count]> {
+    let mut chunks = Vec::new();
+    while counts.len() > COUNT_CHUNK {
+        let end = (1..=COUNT_CHUNK).rfind(|at| counts[at - 1].sku != counts[*at].sku);
+        let (chunk, rest) = counts.split_at(end.unwrap_or(COUNT_CHUNK));
+        chunks.push(chunk);
+        counts = rest;
+    }
+    chunks.extend((!counts.is_empty()).then_some(counts));
+    chunks
 }
 
 /// Returns the count for the former SKU of a renamed variant whose new option divides its units among several. It keeps only its part.

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde::Deserialize;
 use stanchion_catalog::{CatalogError, FieldError, ProductEdit, ProductInput, normalize_sku};
 use stanchion_kernel::json;
-use stanchion_shop::ShopError;
-use stanchion_stock::{Count, Counted, DEFAULT_LOCATION, Refusal, Stock, StockError};
+use stanchion_shop::{Shop, ShopError};
+use stanchion_stock::{Count, Counted, DEFAULT_LOCATION, Refusal, StockError};
 use stanchion_store::Tx;
 use utoipa::ToSchema;
 
@@ -82,13 +82,13 @@ impl Counts {
     /// Applies all counts, or fails with an error that names each one that was refused.
     pub(in crate::products) async fn apply(
         &self,
-        stock: &Stock,
+        shop: &Shop,
         tx: &mut Tx,
     ) -> Result<(), ShopError> {
         if self.is_empty() {
             return Ok(());
         }
-        let results = stock.count(&self.counts, Some("count"), Some(tx)).await?;
+        let results = shop.count(tx, &self.counts, "count").await?;
         let mut errors = Vec::new();
         let mut changed = Vec::new();
         for ((pointer, count), result) in self.pointers.iter().zip(&self.counts).zip(results) {

@@ -7,6 +7,7 @@ use stanchion_catalog::Page;
 use stanchion_catalog::history::{HistoryEntry, SkippedChange};
 use stanchion_shop::extract::{ProductPath, ProductRef};
 use stanchion_shop::problems::to_problem;
+use stanchion_web::auth::{Caller, Scope};
 use stanchion_web::extract::{Id, PageSize, Query, QueryParameters};
 use stanchion_web::problem::Problem;
 use utoipa::{IntoParams, ToSchema};
@@ -72,12 +73,21 @@ pub(crate) async fn list_product_history(
     responses((status = 200, description = "Page of results", body = HistoryPage), HistoryProblems))]
 pub(crate) async fn list_action_changes(
     State(merchant): State<Arc<Merchant>>,
+    caller: Caller,
     Id(id): Id,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<HistoryPage>, Problem> {
     let catalog = merchant.shop.catalog();
     let page = catalog.action_changes(id, query.cursor.as_deref(), query.limit.get());
-    let Page { items, next_cursor } = page.await.map_err(to_problem)?;
+    let Page {
+        mut items,
+        next_cursor,
+    } = page.await.map_err(to_problem)?;
+    if !caller.scopes.allows(Scope::StockRead) {
+        for entry in &mut items {
+            entry.change.stock.clear();
+        }
+    }
     Ok(Json(HistoryPage { items, next_cursor }))
 }
 

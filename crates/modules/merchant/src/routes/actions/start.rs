@@ -7,8 +7,9 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use stanchion_catalog::history::{ActionInput, ActionView, Selection};
 use stanchion_shop::ShopError;
+use stanchion_shop::problems::to_problem;
 use stanchion_store::Tx;
-use stanchion_web::auth::Caller;
+use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::Strict;
 use stanchion_web::idempotency;
@@ -43,7 +44,7 @@ pub(crate) async fn preview_action(
 ///
 /// The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished` is true,
 /// and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that have units, unless you
-/// also have the scope `stock:write`.
+/// also have the scope `stock:write`. An undo with `stock: true` requires that scope.
 ///
 /// Send an `Idempotency-Key`, so that a retry does not raise the prices a second time.
 #[utoipa::path(post, path = "/v1/actions", tag = "catalog", request_body = ActionInput, params(IdempotencyKey),
@@ -75,10 +76,14 @@ async fn select(
     merchant: &Merchant,
     caller: &Caller,
     input: ActionInput,
-) -> Result<Selection, ShopError> {
-    merchant.shop.check_writable()?;
+) -> Result<Selection, Problem> {
+    if input.operation.stock == Some(true) && !caller.scopes.allows(Scope::StockWrite) {
+        return Err(forbidden(Scope::StockWrite));
+    }
+    merchant.shop.check_writable().map_err(to_problem)?;
     let can_write_off = WriteOff::of(caller) == WriteOff::Allowed;
-    Ok(merchant.shop.catalog().select(input, can_write_off).await?)
+    let selection = merchant.shop.catalog().select(input, can_write_off).await;
+    selection.map_err(to_problem)
 }
 
 /// Stores the action, in the transaction of the request's idempotency key if it has one.

@@ -169,7 +169,7 @@ async function mayRemove(draft) {
       removed.length > 0 && [
         `Saving deletes ${someOf(removed.map((variant) => variantName(stored, variant)))}`,
         units ? `, and writes off ${units}. ` : ", with any stock. ",
-        "The history can bring back a variant, but not its stock. ",
+        "The history can bring back a variant and its stock. ",
       ],
       removedImages.length > 0 && "A deleted image cannot be restored.",
     ),

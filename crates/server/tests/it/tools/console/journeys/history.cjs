@@ -65,13 +65,15 @@ exports.history = async (user) => {
   await user.sees(HOSTILE, entry("Ada"));
   await user.audit();
 
-  // An undo loses neither unsaved input, nor a later change, nor stock.
+  // An undo loses neither unsaved input, nor a later change, and can leave the stock alone.
   await user.fill({ Name: "Desk lamp" });
   await user.press("Undo", entry("Ada"));
   await user.sees("Save or cancel your changes first");
   await user.saves();
   await user.press("Undo", entry("Ada"));
   await user.row(/€600.00 → €660.00/).waitFor();
+  await user.row(/Quantity\s*7 → 0/).waitFor();
+  await page.getByLabel("Also take back its changes to the stock").uncheck();
   await user.row(/Page title.*changed/).waitFor();
   await user.audit();
   await user.press("Undo now");
@@ -108,6 +110,60 @@ exports.history = async (user) => {
   await user.button("Save changes").waitFor();
   const url = await user.until(route, ({ images }) => images[0]?.url);
   assert.ok((await fetch(new URL(url, user.base))).ok);
+  assert.equal((await user.api("GET", "/v1/stock/LAMP")).on_hand, 7);
+};
+
+exports.wrongFile = async (user) => {
+  await user.api("POST", "/v1/products", {
+    sku: "LAMP",
+    name: "Lamp",
+    status: "active",
+    regular_price: 66_000,
+    currency: "EUR",
+    stock: { on_hand: 10 },
+  });
+  const rows = Array.from(
+    { length: 50 },
+    (_, n) => `TENT-${n},Tent ${n},1.00,active,20`,
+  );
+  const file = ["sku,name,price,status,quantity", "LAMP,,,,100", ...rows];
+  await upload(
+    user,
+    "/v1/catalog/import?set_stock=true",
+    "text/csv",
+    file.join("\n"),
+  );
+  const { id } = await user.order("LAMP", 3);
+  await user.api("POST", `/v1/reservations/${id}/fulfill`, {});
+  await user.order("TENT-7", 1);
+
+  await signInAs(user, "Ada", ["catalog:write", "stock:write"]);
+  await user.completes(
+    "undo a wrong file",
+    { clicks: 4, fields: 0 },
+    async () => {
+      await user.link("Activity").click();
+      await user.link("Imported a file").click();
+      await user.row(/Lamp\s*Quantity\s*10 → 100/).waitFor();
+      await user.audit();
+      await user.press("Undo");
+      await user.sees("97 → 7", user.dialog);
+      await user.sees("This changes 51 items", user.dialog);
+      await user.audit();
+      await user.press("Undo now");
+      await user.sees("changes to 1 item were skipped");
+    },
+  );
+  await user.row(/Tent 7.*hidden instead of deleted/).waitFor();
+
+  assert.deepEqual(Object.keys(await allPrices(user)), ["LAMP", "TENT-7"]);
+  const shown = await (await fetch(new URL("/v1/products", user.base))).json();
+  assert.deepEqual(
+    shown.items.map(({ name }) => name),
+    ["Lamp"],
+  );
+  assert.equal((await user.api("GET", "/v1/stock/LAMP")).on_hand, 7);
+  assert.equal((await user.api("GET", "/v1/stock/TENT-7")).on_hand, 0);
 };
 
 /** Returns every regular price by SKU. */
