@@ -53,6 +53,7 @@ pub(crate) fn layer(config: &HttpConfig) -> Result<Option<CorsLayer>, NotAnOrigi
             IF_NONE_MATCH,
             IF_RANGE,
             RANGE,
+            custom("action-key"),
             custom("idempotency-key"),
             custom("traceparent"),
             custom("tracestate"),

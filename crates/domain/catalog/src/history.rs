@@ -26,7 +26,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use stanchion_kernel::{Author, Uuid};
+use stanchion_kernel::{Author, Timestamp, Uuid};
 use stanchion_store::query::Row;
 use stanchion_store::{Statement, StoreError};
 use utoipa::ToSchema;
@@ -38,6 +38,8 @@ pub use self::planned::{CategoryStep, Planned, SkipReason, SkippedChange, Step};
 pub use self::reads::{ActionFilter, ActionProgress, ActionView, HistoryEntry};
 pub use self::runs::{Run, Selection, Task};
 pub use self::stock::{LedgerPosition, StockChange, StockUndo};
+use crate::query::fingerprint;
+use crate::row::read_id;
 use crate::sql::statement;
 use crate::{Catalog, CatalogError};
 
@@ -46,6 +48,15 @@ const RETENTION: Duration = Duration::from_hours(90 * 24);
 /// Its changes stay a day longer, so that an undo never finds only some of them.
 const CHANGE_RETENTION: Duration = RETENTION.saturating_add(Duration::from_hours(24));
 
+/// Time for which further requests can join an edit.
+const EDIT_WINDOW: Duration = Duration::from_hours(1);
+/// The random bits at the end of a UUIDv7.
+const RANDOM_BITS: u128 = (1 << 62) - 1;
+
+pub(crate) static RECENT: Statement = statement(
+    "history_recent",
+    "SELECT id FROM stanchion_catalog.actions WHERE author_id = $1 AND author_id <> '' AND id >= $2 ORDER BY id DESC LIMIT 100",
+);
 pub(crate) static PRUNE: Statement = statement("history_prune", include_str!("history/prune.sql"));
 
 /// One thing that an author does, with any number of changes.
@@ -97,6 +108,25 @@ impl Catalog {
         }
     }
 
+    /// Returns the edit that an author has recently begun with this key, or a new one. Without a key, it is always new.
+    ///
+    /// The id ends with a hash of the key, so the key needs no column, and an edit that changes nothing leaves no trace.
+    pub async fn edit_by(&self, author: Author, key: Option<&str>) -> Result<Action, StoreError> {
+        let mut id = self.ids.next();
+        if let Some(key) = key {
+            let hash = u128::from_be_bytes(fingerprint(&(&author.id, key))) & RANDOM_BITS;
+            let since = first_id_at(self.store.clock().now().saturating_sub(EDIT_WINDOW));
+            let query = RECENT.query().bind(author.id.clone()).bind(since);
+            let recent = query.read(&self.store, read_id).await?;
+            id = recent
+                .into_iter()
+                .find(|id| id.as_u128() & RANDOM_BITS == hash)
+                .unwrap_or(Uuid::from_u128((id.as_u128() & !RANDOM_BITS) | hash));
+        }
+        let kind = ActionKind::Edit;
+        Ok(Action { id, kind, author })
+    }
+
     /// Whether this handle records its writes.
     pub fn is_acting(&self) -> bool {
         self.action.is_some()
@@ -113,17 +143,19 @@ impl Catalog {
             ("changes", CHANGE_RETENTION),
             ("stock_changes", CHANGE_RETENTION),
         ] {
-            // A UUIDv7 starts with 48 bits of milliseconds, so the primary keys serve as indexes by age.
-            let millis = u128::try_from(now.saturating_sub(retention).as_millis());
-            let first_kept = Uuid::from_u128(millis.unwrap_or_default() << 80);
             let prune = PRUNE
                 .query_with(&[table])
-                .bind(first_kept)
+                .bind(first_id_at(now.saturating_sub(retention)))
                 .bind(i64::from(limit));
             rows += self.clean_up(prune).await?;
         }
         Ok(rows)
     }
+}
+
+/// Returns the lowest id of a time. A UUIDv7 starts with 48 bits of milliseconds, so the primary keys serve as indexes by age.
+fn first_id_at(time: Timestamp) -> Uuid {
+    Uuid::from_u128(u128::try_from(time.as_millis()).unwrap_or_default() << 80)
 }
 
 /// Reads the name of a kind. One that only a later release knows becomes the default.

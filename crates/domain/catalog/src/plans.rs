@@ -150,6 +150,7 @@ fn lookups() -> Vec<Case> {
             vec!["stock"],
             "action_id",
         ),
+        (&history::RECENT, vec![], "actions"),
         (&history::batch::DELETED, vec![], "products"),
         (&history::reads::ACTIONS, vec!["one"], "action_id"),
         (&history::reads::ACTIONS, vec![], "action_id"),

@@ -24,13 +24,12 @@ mod upload;
 
 use std::sync::Arc;
 
-use stanchion_catalog::history::ActionKind;
+use stanchion_catalog::history::Action;
 use stanchion_catalog::{Catalog, LockedImages};
 use stanchion_guard::Switch;
 use stanchion_jobs::Jobs;
 use stanchion_jobs_api::OwnKind;
 use stanchion_jobs_api::image_import::ImportImage;
-use stanchion_kernel::Author;
 use stanchion_media::Key;
 use stanchion_shop::{Shop, ShopError};
 use stanchion_store::objects::{Found, NotAKey, ObjectKey, Objects, ObjectsError, Wanted};
@@ -95,10 +94,10 @@ impl Images {
         }
     }
 
-    /// Returns a handle whose writes are recorded as one edit by this author.
+    /// Returns a handle whose writes are recorded as a part of this action.
     #[must_use]
-    pub fn by(&self, author: Author) -> Self {
-        let shop = self.shop.new_action(ActionKind::Edit, author);
+    pub fn acting(&self, action: Action) -> Self {
+        let shop = self.shop.acting(action);
         Self {
             catalog: shop.catalog().clone(),
             shop,

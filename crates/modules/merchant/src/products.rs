@@ -86,7 +86,7 @@ impl Products {
         }
     }
 
-    fn acting(&self, action: Action) -> Self {
+    pub(crate) fn acting(&self, action: Action) -> Self {
         Self {
             shared: Arc::clone(&self.shared),
             shop: self.shop.acting(action),

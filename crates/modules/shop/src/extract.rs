@@ -2,11 +2,12 @@
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
+use stanchion_catalog::history::Action;
 use stanchion_catalog::{Catalog, CatalogError, Category, CategoryView, is_slug};
 use stanchion_kernel::Uuid;
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{QueryParameters, named};
-use stanchion_web::problem::Problem;
+use stanchion_web::problem::{Problem, ProblemKind};
 
 use crate::ShopError;
 use crate::access::can_read_inactive;
@@ -52,6 +53,37 @@ pub struct ProductPath(
     #[param(min_length = 1, max_length = 200)]
     String,
 );
+
+/// The header `Action-Key`.
+#[derive(utoipa::IntoParams)]
+#[into_params(names("Action-Key"), parameter_in = Header)]
+pub struct ActionKey(
+    /// Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history
+    #[param(min_length = 1, max_length = 255, pattern = "^[!-~]+$")]
+    Option<String>,
+);
+
+impl ActionKey {
+    /// Returns the action that records the request's changes.
+    pub async fn action(&self, catalog: &Catalog, caller: &Caller) -> Result<Action, ShopError> {
+        Ok(catalog.edit_by(caller.author(), self.0.as_deref()).await?)
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for ActionKey {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let Some(field) = parts.headers.get("action-key") else {
+            return Ok(Self(None));
+        };
+        if !(1..=255).contains(&field.len()) || !field.as_bytes().iter().all(u8::is_ascii_graphic) {
+            let detail = "`Action-Key` must have 1 to 255 visible ASCII characters";
+            return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail));
+        }
+        Ok(Self(field.to_str().ok().map(str::to_owned)))
+    }
+}
 
 /// Key of a category in a path.
 #[derive(utoipa::IntoParams)]

@@ -2,7 +2,7 @@
 SELECT a.id, a.kind AS action_kind, a.author_id, a.author_name, a.created_at, r.task, r.phase, r.total, r.done, r.skipped, r.canceled_by,
     c.kind, c.product_id, c.category, c.name,
     (SELECT count(*) FROM (
-        SELECT 1 FROM stanchion_catalog.changes WHERE action_id = a.id ORDER BY product_id LIMIT 10000
+        SELECT DISTINCT product_id FROM stanchion_catalog.changes WHERE action_id = a.id ORDER BY product_id LIMIT 10000
     ) AS counted) AS change_count,
     -- The products of which it has changed only the stock.
     (SELECT count(*) FROM (

@@ -52,7 +52,7 @@ pub struct ActionView {
     /// Time at which it began.
     #[schema(value_type = String, format = DateTime)]
     pub created_at: Timestamp,
-    /// Number of its changes, usually one for each product. Counting stops at 10,000.
+    /// Number of products and categories that it has changed. Counting stops at 10,000.
     pub change_count: i64,
     /// Whether it has changed quantities or stock settings, which an undo with `stock: true` reverts.
     pub changes_stock: bool,

@@ -208,9 +208,13 @@ export function queryString(query) {
  * @property {Body | Blob | FormData} [body] Sent as JSON, unless it is a file or a form.
  * @property {string} [ifMatch] The version to change, from `etagOf`.
  * @property {object} [onceFor] Sends the `Idempotency-Key` of this form or line, so that submitting it again has no second effect.
+ * @property {string} [actionKey] From `randomKey`. The requests with the same one are one action in the history.
  * @property {string} [key] Replaces the credentials of this tab. An empty one sends none.
  * @property {AbortSignal} [signal]
  */
+
+export const randomKey = () =>
+  crypto.getRandomValues(new Uint32Array(4)).join("-");
 
 /** @type {WeakMap<object, string>} */
 const idempotencyKeys = new WeakMap();
@@ -225,6 +229,7 @@ export async function send(method, route, options = {}) {
     body,
     ifMatch,
     onceFor,
+    actionKey,
     key,
     signal,
   } = options;
@@ -241,16 +246,14 @@ export async function send(method, route, options = {}) {
       : JSON.stringify(body);
   const credential = key === undefined ? authorization() : key && bearer(key);
   if (onceFor && !idempotencyKeys.has(onceFor))
-    idempotencyKeys.set(
-      onceFor,
-      crypto.getRandomValues(new Uint32Array(4)).join("-"),
-    );
+    idempotencyKeys.set(onceFor, randomKey());
 
   const headers = new Headers();
   if (credential) headers.set("Authorization", credential);
   if (typeof payload === "string")
     headers.set("Content-Type", "application/json");
   if (ifMatch) headers.set("If-Match", ifMatch);
+  if (actionKey) headers.set("Action-Key", actionKey);
   if (onceFor)
     headers.set("Idempotency-Key", idempotencyKeys.get(onceFor) ?? "");
 

@@ -12,6 +12,7 @@ use crate::world::{Fetch as _, Pending as _, each, id_of, product};
 
 on_both_databases! {
     each_write_is_recorded_with_its_author_and_its_values
+    the_requests_of_one_save_are_one_action
     the_history_of_a_later_release_is_tolerated
     every_route_that_changes_the_catalog_is_recorded
 }
@@ -91,6 +92,40 @@ async fn each_write_is_recorded_with_its_author_and_its_values(shop: Shop) {
             .await,
         403
     );
+}
+
+async fn the_requests_of_one_save_are_one_action(shop: Shop) {
+    let save =
+        |method: Method, path: &str| shop.request(method, path).header("action-key", "save-1");
+    let create = save(Method::POST, "/v1/products").json(&product("a", "active"));
+    let path = format!("/v1/products/{}", id_of(&create.fetch().created().await));
+    shop.create("b", json!({})).await;
+    let upload = save(Method::POST, &format!("{path}/images")).header("content-type", "image/jpeg");
+    assert_eq!(upload.body(PHOTO).status().await, 202);
+    let cost = json!({"cost": 1});
+    save(Method::PATCH, &path).json(&cost).fetch().ok().await;
+    let actions = shop.get("/v1/actions").await;
+    assert_eq!(each(&actions["items"], "/change_count"), json!([1, 1]));
+    assert_eq!(actions["items"][1]["example"]["kind"], "created");
+
+    // Another author's key is another action.
+    let colleague = shop.world.key(&[Scope::CatalogWrite]).await;
+    let edit = shop
+        .world
+        .overwrite(Method::PATCH, "/v1/products/b")
+        .bearer_auth(colleague);
+    edit.header("action-key", "save-1")
+        .json(&cost)
+        .fetch()
+        .ok()
+        .await;
+    assert_eq!(shop.undo(&actions["items"][1]).await["skips"], json!([]));
+    assert_eq!(shop.variants("/cost").await, json!([1]));
+
+    let invalid = shop
+        .request(Method::PATCH, "/v1/products/b")
+        .header("action-key", "a b");
+    assert_eq!(invalid.json(&cost).status().await, 400);
 }
 
 async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {

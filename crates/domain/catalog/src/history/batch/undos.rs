@@ -158,11 +158,11 @@ impl Batch {
         } else {
             Some(SkipReason::Changed.into())
         };
+        planned.skips.clear();
         let Some(obstacle) = obstacle else {
             planned.step = Some(Step::Delete(Box::new(product)));
             return Ok(());
         };
-        planned.skips.clear();
         planned.skip_deletion(&obstacle, None);
         if product.fields.status == Status::Active {
             let mut hidden = product.to_input();

@@ -1,5 +1,5 @@
 // The page that shows and edits a product with its variants: `#/catalog/ID`, `#/catalog/new`, and a copy at `#/catalog/new?from=ID`.
-import { api, can, Problem, unlessMissing } from "../../lib/api.js";
+import { api, can, Problem, unlessMissing, randomKey } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { plural } from "../../lib/format.js";
 import {
@@ -118,10 +118,11 @@ export async function editor(view, id) {
 
   async function submit() {
     if (currency) await setCurrency(currency.value.toUpperCase());
-    const saved = await save().catch(translations?.revealError);
+    const actionKey = randomKey();
+    const saved = await save(actionKey).catch(translations?.revealError);
     if (!saved) return false;
     content.inert = true;
-    const failures = await savePhotos(draft, saved);
+    const failures = await savePhotos(draft, saved, actionKey);
     toast(id ? "Product saved" : "Product created");
     for (const failure of failures) toast(failure, "bad");
     element.classList.remove("edited");

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_catalog::{ImageEdit, ImagePatch};
 use stanchion_jobs::Traceparent;
 use stanchion_kernel::Uuid;
-use stanchion_shop::extract::ProductRef;
+use stanchion_shop::extract::{ActionKey, ProductRef};
 use stanchion_shop::form::{FileBytes, Form, too_large};
 use stanchion_shop::problems::to_problem;
 use stanchion_shop::{ShopError, ShopProblem};
@@ -96,6 +96,7 @@ impl QueryParameters for UploadQuery {}
     params(
         ("product" = String, Path, description = "Id or slug of the product"),
         UploadQuery,
+        ActionKey,
     ),
     request_body(
         content(
@@ -114,6 +115,7 @@ pub(crate) async fn create_image(
     State(images): State<Arc<Images>>,
     product: ProductRef,
     caller: Caller,
+    action_key: Result<ActionKey, Problem>,
     trace: Option<Extension<TraceText>>,
     query: Result<Query<UploadQuery>, Problem>,
     request: Request,
@@ -139,7 +141,8 @@ pub(crate) async fn create_image(
             upload.edit = ImageEdit::new(ImagePatch { alt, position }).map_err(to_problem)?;
             upload.variant = variant;
         }
-        let images = images.by(caller.author());
+        let action = action_key?.action(images.shop.catalog(), &caller).await?;
+        let images = images.acting(action);
         Ok(images.add(product, &uploads, trace).await?)
     };
     let uploaded = timeout(settings.upload_timeout, upload).await;

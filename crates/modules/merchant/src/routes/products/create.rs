@@ -7,6 +7,7 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use stanchion_catalog::{EditKind, Product, ProductEdit, ProductView};
 use stanchion_shop::ShopError;
+use stanchion_shop::extract::ActionKey;
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::Strict;
@@ -25,7 +26,7 @@ use crate::problems::CreateProblems;
 ///
 /// With an `Idempotency-Key`, a retry returns the first response and does not create a second product.
 #[utoipa::path(post, path = "/v1/products", tag = "catalog", request_body = ProductInput,
-    params(IdempotencyKey),
+    params(IdempotencyKey, ActionKey),
     responses(
         (status = 201, description = "The product", body = ProductView, headers(
             ("Location" = String, description = "URL of the new resource"),
@@ -36,12 +37,14 @@ use crate::problems::CreateProblems;
 pub(crate) async fn create_product(
     State(merchant): State<Arc<Merchant>>,
     caller: Caller,
+    action_key: ActionKey,
     headers: HeaderMap,
     input: Strict<serde_json::Value>,
 ) -> Result<Response, Problem> {
     let key = idempotency::key(&caller, "POST /v1/products", None, &headers, &input.bytes)?;
     let edit = permitted(&caller, ProductEdit::parse(input.value, EditKind::Create))?;
-    let products = merchant.products.by(caller.author());
+    let action = action_key.action(merchant.shop.catalog(), &caller).await?;
+    let products = merchant.products.acting(action);
     let Some(key) = key else {
         let (headers, body) = created(&merchant, &products.create_from(&edit).await?)?;
         return Ok((StatusCode::CREATED, headers, body).into_response());

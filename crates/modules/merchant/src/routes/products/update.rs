@@ -5,7 +5,7 @@ use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 use serde_json::Value;
 use stanchion_catalog::{EditKind, ProductEdit, ProductKey, ProductView};
-use stanchion_shop::extract::{ProductPath, ProductRef};
+use stanchion_shop::extract::{ActionKey, ProductPath, ProductRef};
 use stanchion_storefront::etag::precondition;
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IfMatch;
@@ -29,7 +29,7 @@ use crate::{Merchant, WriteOff};
 #[utoipa::path(patch, path = "/v1/products/{product}", tag = "catalog",
     request_body(content((ProductPatch = "application/merge-patch+json"), (ProductPatch = "application/json")),
         description = "Fields to change"),
-    params(ProductPath, IfMatch),
+    params(ProductPath, IfMatch, ActionKey),
     responses(
         (status = 200, description = "Updated product", body = ProductView,
             headers(("ETag" = String, description = "New version of the product"))),
@@ -39,6 +39,7 @@ pub(crate) async fn update_product(
     State(merchant): State<Arc<Merchant>>,
     product: ProductRef,
     caller: Caller,
+    action_key: ActionKey,
     headers: HeaderMap,
     MergePatch(patch): MergePatch,
 ) -> Result<Response, Problem> {
@@ -46,6 +47,7 @@ pub(crate) async fn update_product(
         &merchant,
         &product,
         &caller,
+        &action_key,
         &headers,
         patch,
         EditKind::Patch,
@@ -59,7 +61,7 @@ pub(crate) async fn update_product(
 /// that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from `attributes` is
 /// removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing private.
 #[utoipa::path(put, path = "/v1/products/{product}", tag = "catalog", request_body = ProductPatch,
-    params(ProductPath, IfMatch),
+    params(ProductPath, IfMatch, ActionKey),
     responses(
         (status = 200, description = "Updated product", body = ProductView,
             headers(("ETag" = String, description = "New version of the product"))),
@@ -69,16 +71,27 @@ pub(crate) async fn put_product(
     State(merchant): State<Arc<Merchant>>,
     product: ProductRef,
     caller: Caller,
+    action_key: ActionKey,
     headers: HeaderMap,
     Strict { value, .. }: Strict<Value>,
 ) -> Result<Response, Problem> {
-    save(&merchant, &product, &caller, &headers, value, EditKind::Put).await
+    save(
+        &merchant,
+        &product,
+        &caller,
+        &action_key,
+        &headers,
+        value,
+        EditKind::Put,
+    )
+    .await
 }
 
 async fn save(
     merchant: &Merchant,
     product: &ProductRef,
     caller: &Caller,
+    action_key: &ActionKey,
     headers: &HeaderMap,
     body: Value,
     kind: EditKind,
@@ -90,7 +103,8 @@ async fn save(
         ProductRef::Slug(slug) => ProductKey::Slug(slug),
     };
     let write_off = WriteOff::of(caller);
-    let products = merchant.products.by(caller.author());
+    let action = action_key.action(merchant.shop.catalog(), caller).await?;
+    let products = merchant.products.acting(action);
     let product = products.update(key, &edit, &precondition, write_off);
     Ok(document(&merchant.shop, &product.await?)?.into_response())
 }

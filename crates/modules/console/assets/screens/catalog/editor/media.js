@@ -196,8 +196,8 @@ export async function pickPhotos(draft, row) {
 }
 
 /** Deletes, uploads, captions and orders the images of a product that was just saved. Returns a message for each step that has failed.
- * @param {Draft} draft @param {import("../product.js").Product} saved */
-export async function savePhotos(draft, saved) {
+ * @param {Draft} draft @param {import("../product.js").Product} saved @param {string} actionKey */
+export async function savePhotos(draft, saved, actionKey) {
   /** @type {string[]} */
   const failures = [];
   /** @param {string} what @param {Promise<unknown>} step */
@@ -208,14 +208,14 @@ export async function savePhotos(draft, saved) {
   for (const { id } of draft.removedImages)
     await attempt(
       "An image could not be deleted",
-      unlessMissing(api.delete("/v1/images/{id}", { path: { id } })),
+      unlessMissing(api.delete("/v1/images/{id}", { path: { id }, actionKey })),
     );
   for (const photo of draft.photos) {
     const { id, alt, file, image } = photo;
     if (!id)
       await attempt(
         `${file?.name ?? "An image"} could not be added`,
-        upload(photo, saved.id),
+        upload(photo, saved.id, actionKey),
       );
     else if (image && alt !== (image.alt ?? ""))
       await attempt(
@@ -223,13 +223,14 @@ export async function savePhotos(draft, saved) {
         api.patch("/v1/images/{id}", {
           path: { id },
           body: { alt: alt || null },
+          actionKey,
         }),
       );
   }
   if (draft.hasMovedPhotos)
     await attempt(
       "The images could not be ordered",
-      saveOrder(draft, saved.id),
+      saveOrder(draft, saved.id, actionKey),
     );
 
   const bySku = new Map(
@@ -249,13 +250,15 @@ export async function savePhotos(draft, saved) {
         path: { product: saved.id },
         body: { variants },
         ifMatch: "*",
+        actionKey,
       }),
     );
   return failures;
 }
 
-/** A duplicate has no files, so it gets the largest renditions of the original product. @param {Photo} photo @param {string} product */
-async function upload(photo, product) {
+/** A duplicate has no files, so it gets the largest renditions of the original product.
+ * @param {Photo} photo @param {string} product @param {string} actionKey */
+async function upload(photo, product, actionKey) {
   const key = photo.image?.url?.split("/").at(-1) ?? "";
   const file =
     (await photo.file?.content) ??
@@ -263,13 +266,14 @@ async function upload(photo, product) {
   const { image_id } = await api.post("/v1/products/{product}/images", {
     path: { product },
     query: { alt: photo.alt },
+    actionKey,
     body: new Blob([file], { type: "application/octet-stream" }),
   });
   photo.id = image_id;
 }
 
-/** @param {Draft} draft @param {string} product */
-async function saveOrder(draft, product) {
+/** @param {Draft} draft @param {string} product @param {string} actionKey */
+async function saveOrder(draft, product, actionKey) {
   const { images } = await loadProduct(product);
   const wanted = imageIds(draft.photos).filter((id) =>
     images.some((image) => image.id === id),
@@ -280,5 +284,9 @@ async function saveOrder(draft, product) {
   );
   for (const [position, id] of wanted.entries())
     if (first >= 0 && position >= first)
-      await api.patch("/v1/images/{id}", { path: { id }, body: { position } });
+      await api.patch("/v1/images/{id}", {
+        path: { id },
+        body: { position },
+        actionKey,
+      });
 }

@@ -59,15 +59,17 @@ export function saver(draft, editors, reveal) {
     });
   }
 
-  /** @param {Product | undefined} current The version to change. @param {Request} request @returns {Promise<Product | undefined>} */
-  async function send(current, request) {
+  /** @param {Product | undefined} current The version to change. @param {Request} request @param {string} actionKey
+   * @returns {Promise<Product | undefined>} */
+  async function send(current, request, actionKey) {
     const { body, entries } = bodyOf(draft, current, request);
     try {
-      if (!current) return await api.post("/v1/products", { body });
+      if (!current) return await api.post("/v1/products", { body, actionKey });
       return await api.patch("/v1/products/{product}", {
         path: { product: current.id },
         body,
         ifMatch: etagOf(current),
+        actionKey,
       });
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
@@ -84,7 +86,7 @@ export function saver(draft, editors, reveal) {
         // Otherwise the same request would fail again.
         if (etagOf(latest) === etagOf(current ?? {})) throw error;
         return (await mayOverwrite(draft.stored, latest, request))
-          ? send(latest, request)
+          ? send(latest, request, actionKey)
           : undefined;
       }
       const mistakes = mistakesOf(error, draft, entries, isUnknown);
@@ -93,16 +95,19 @@ export function saver(draft, editors, reveal) {
       if (isProposalTaken && !current && !isUnknown && draft.skuNumber < 20) {
         draft.skuNumber++;
         draft.changed("cells");
-        return send(current, toRequest(draft, editors));
+        return send(current, toRequest(draft, editors), actionKey);
       }
       throw mistakes.length > 0 ? invalid(mistakes) : error;
     }
   }
 
-  return async function save() {
+  /** @param {string} actionKey */
+  return async function save(actionKey) {
     const request = toRequest(draft, editors);
     if (request.mistakes.length > 0) throw invalid(request.mistakes);
-    return (await mayRemove(draft)) ? send(draft.stored, request) : undefined;
+    return (await mayRemove(draft))
+      ? send(draft.stored, request, actionKey)
+      : undefined;
   };
 }
 

@@ -1,5 +1,5 @@
 // The cells that can be edited in place. Their unsaved text is kept here, so it survives paging, filtering and a failed save.
-import { Problem } from "../../../lib/api.js";
+import { Problem, randomKey } from "../../../lib/api.js";
 import { number } from "../../../lib/format.js";
 import {
   amountIn,
@@ -87,11 +87,11 @@ async function writeUnits(edit) {
 }
 
 /** Writes the prices of one product together, without those that someone else has changed. Each edit that fails gets its error.
- * @param {Map<import("./writes.js").Change, Edit>} edits */
-async function writePrices(edits) {
+ * @param {Map<import("./writes.js").Change, Edit>} edits @param {string} actionKey */
+async function writePrices(edits, actionKey) {
   while (edits.size > 0) {
     try {
-      return await writeChanges([...edits.keys()]);
+      return await writeChanges([...edits.keys()], actionKey);
     } catch (error) {
       const edit = error instanceof Conflict && edits.get(error.change);
       if (!edit || !(error instanceof Conflict)) {
@@ -117,8 +117,8 @@ function adopt(edit, current) {
   return `Someone else has changed the ${theirs}. Save again to replace the price.`;
 }
 
-/** @param {Edit[]} edits Those of one product. */
-async function write(edits) {
+/** @param {Edit[]} edits Those of one product. @param {string} actionKey */
+async function write(edits, actionKey) {
   /** @type {Parameters<typeof writePrices>[0]} */
   const prices = new Map();
   for (const edit of edits) {
@@ -131,7 +131,7 @@ async function write(edits) {
       edit.error = reasonOf(error);
     }
   }
-  await writePrices(prices);
+  await writePrices(prices, actionKey);
 }
 
 export class Edits {
@@ -201,7 +201,17 @@ export class Edits {
   /** Saves all valid edits, and returns their number. The others stay, with their errors. */
   async save() {
     const edits = [...this.#edits.values()];
-    await mapParallel([...byProduct(edits).values()], write);
+    const actionKey = randomKey();
+    const lists = [...byProduct(edits).values()];
+    // Parallel requests can join the action only once a price has created it.
+    const first = lists.find((list) =>
+      list.some(({ column }) => column !== "units"),
+    );
+    if (first) await write(first, actionKey);
+    await mapParallel(
+      lists.filter((list) => list !== first),
+      (list) => write(list, actionKey),
+    );
     const saved = edits.filter(({ error }) => !error);
     for (const edit of saved) this.#edits.delete(keyOf(edit));
     return saved.length;

@@ -52,8 +52,9 @@ function requireKey() {
   if (!caller) throw new Problem(401, { detail: "Sign in, and try again." });
 }
 
-/** Writes the changes of one product, all or nothing. Someone else's changes to other fields do not matter. @param {Change[]} changes */
-export async function writeChanges(changes) {
+/** Writes the changes of one product, all or nothing. Someone else's changes to other fields do not matter.
+ * @param {Change[]} changes @param {string} actionKey */
+export async function writeChanges(changes, actionKey) {
   requireKey();
   const { id } = changes[0].product;
   for (let attempt = 1; ; attempt++) {
@@ -65,6 +66,7 @@ export async function writeChanges(changes) {
           path: { product: id },
           body,
           ifMatch: etagOf(current),
+          actionKey,
         });
       return;
     } catch (error) {
