@@ -10,6 +10,7 @@
 
 pub(crate) mod batch;
 pub(crate) mod diff;
+pub(crate) mod images;
 mod later;
 mod operation;
 mod planned;
@@ -33,6 +34,7 @@ use utoipa::ToSchema;
 
 pub use self::batch::Batch;
 pub use self::diff::{CatalogChange, ChangeKind, ChangeSubject, FieldDiff};
+pub use self::images::DeletedImage;
 pub use self::operation::{ActionInput, BulkOperation, OperationType};
 pub use self::planned::{CategoryStep, Planned, SkipReason, SkippedChange, Step};
 pub use self::reads::{ActionFilter, ActionProgress, ActionView, HistoryEntry};

@@ -69,6 +69,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "stock_changes",
             sql: include_str!("../migrations/sqlite/0013_stock_changes.sql"),
         },
+        Migration {
+            version: 14,
+            name: "deleted_images",
+            sql: include_str!("../migrations/sqlite/0014_deleted_images.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -135,6 +140,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 13,
             name: "stock_changes",
             sql: include_str!("../migrations/postgres/0013_stock_changes.sql"),
+        },
+        Migration {
+            version: 14,
+            name: "deleted_images",
+            sql: include_str!("../migrations/postgres/0014_deleted_images.sql"),
         },
     ],
 };

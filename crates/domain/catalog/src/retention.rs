@@ -12,7 +12,7 @@ use crate::sql::{json, statement};
 /// Time for which a deleted product can be restored.
 pub(crate) const RESTORABLE: Duration = Duration::from_hours(30 * 24);
 /// Time for which it keeps its row and its images. The margin lets a restore finish that began at the last moment.
-const RETENTION: Duration = RESTORABLE.saturating_add(Duration::from_mins(10));
+pub(crate) const RETENTION: Duration = RESTORABLE.saturating_add(Duration::from_mins(10));
 
 const NAME: &str = "product_prune";
 pub(crate) static PRODUCTS: Statement = statement(NAME, include_str!("retention/products.sql"));

@@ -17,6 +17,7 @@ mod lists;
 mod memory;
 mod render;
 mod rendered;
+mod restore;
 pub mod sandbox;
 mod settings;
 mod sweep;
@@ -43,6 +44,7 @@ use memory::MemoryBudget;
 
 pub use lists::{ImageLists, NewList, is_same_file, source_of};
 pub use render::{QUEUE, RenderArgs, RenderImage};
+pub use restore::restore_images;
 pub use settings::ImageSettings;
 pub use upload::Upload;
 

@@ -8,5 +8,5 @@ mod tasks;
 
 pub use images::{
     ImageLists, ImageSettings, Images, NewList, QUEUE, RenderArgs, RenderImage, Upload,
-    is_same_file, job_kinds, sandbox, source_of,
+    is_same_file, job_kinds, restore_images, sandbox, source_of,
 };

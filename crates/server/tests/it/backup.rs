@@ -388,8 +388,8 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     server.delete(&paths[1]).await;
     eventually("the unused images are deleted", DEADLINE, || async {
         let files = std::fs::read_dir(directory.join(media(database)));
-        // `OWNER` and `HEARTBEAT` remain.
-        files.expect("a directory").count() == 2
+        // `OWNER` and `HEARTBEAT` remain, and the original for an undo.
+        files.expect("a directory").count() == 3
     })
     .await;
 }

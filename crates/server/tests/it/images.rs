@@ -18,14 +18,14 @@ mod traces;
 mod uploads;
 
 use reqwest::{Method, StatusCode};
-use serde_json::json;
+use serde_json::{Value, json};
 use stanchion_testkit::{Azure, Postgres, Process, S3, eventually};
 
 use crate::process::{Arguments as _, DEADLINE};
 use crate::server::{Fetch as _, id_of};
 use client::{ImagesClient, image_id, in_cloud, lamp};
 
-/// Uploads an image, checks its renditions, deletes it, and waits until its files are deleted.
+/// Uploads an image, checks its renditions, deletes it, and waits until they are deleted.
 async fn assert_life_cycle(client: &ImagesClient) {
     let product = client.product("A-1").await;
     let taken = client.upload(&product, lamp(1)).await;
@@ -129,6 +129,24 @@ async fn assert_deleted(client: &ImagesClient, url: &str) {
 async fn an_image_is_rendered_and_delivered_until_it_is_deleted() {
     let client = ImagesClient::open().await;
     assert_life_cycle(&client).await;
+
+    // Only the original is left, from which an undo renders the image again.
+    client.wait_for_files(1).await;
+    let deletion = client.get("/v1/actions").await["items"][0].take();
+    let undo = json!({"operation": {"type": "undo", "action_id": deletion["id"]}});
+    client.post("/v1/actions", undo).await;
+    let product = deletion["example"]["product_id"].as_str().expect("an id");
+    let has_image = |product: &Value| product["images"][0].is_object();
+    let restored = client
+        .until(&format!("/v1/products/{product}"), has_image)
+        .await;
+    let image = id_of(&restored["images"][0]);
+    client
+        .assert_served(&client.rendered(image, 6).await["renditions"][0])
+        .await;
+
+    client.delete(&format!("/v1/images/{image}")).await;
+    client.expire_deleted_images();
     eventually("no file is left", DEADLINE, || async {
         client.stored().is_empty() && client.temporary_files().is_empty()
     })

@@ -13,7 +13,7 @@ use super::operation::{Edit, Operation};
 use super::planned::Obstacle;
 use super::reads::Recorded;
 use super::stock::pending_undos;
-use super::{Planned, SkipReason, SkippedChange, Step, StockUndo, Task};
+use super::{DeletedImage, Planned, SkipReason, SkippedChange, Step, StockUndo, Task};
 use crate::owners::{self, Owners};
 use crate::retention::RESTORABLE;
 use crate::row::{read_revision, read_translations};
@@ -58,6 +58,8 @@ struct Item {
     /// The changes of its stock that are not undone yet; `None` if the action has made none.
     stock: Option<Vec<StockUndo>>,
     later: Later,
+    /// The deleted images that its changes name.
+    images: Vec<DeletedImage>,
     /// The SKU of a former component that another product has taken.
     replaced_component: Option<String>,
 }
@@ -141,6 +143,9 @@ impl Catalog {
                     .await?;
             }
             Some(_) => {}
+        }
+        if item.product.is_some() {
+            item.images = self.deleted_images(&item.changes, now).await?;
         }
         let mut components = BTreeSet::new();
         for diff in item.changes.iter().flat_map(|change| &change.diff.fields) {

@@ -19,7 +19,7 @@ pub(super) const VARIANT: &str = "variant";
 /// The field with the keys of a product's categories.
 pub(super) const CATEGORIES: &str = "categories";
 /// The field that stands for a product's images.
-const IMAGES: &str = "images";
+pub(super) const IMAGES: &str = "images";
 /// Maps whose entries count as fields, so that an edit of one attribute does not block the undo of another.
 const NESTED: [&str; 2] = ["attributes", "private_attributes"];
 /// Each field of each entry counts, as in `markets.us.sale`, so that a later regular price does not block the undo of a sale.

@@ -9,7 +9,9 @@ use utoipa::ToSchema;
 
 use super::diff::{Diff, Values, category_values};
 use super::later::Later;
-use super::{CatalogChange, ChangeKind, ChangeSubject, FieldDiff, StockUndo, translations};
+use super::{
+    CatalogChange, ChangeKind, ChangeSubject, DeletedImage, FieldDiff, StockUndo, translations,
+};
 use crate::{CatalogError, Category, CategoryEdit, FieldError, Product, Translations, Write};
 
 /// The plan for one product, or for the category that an undo concerns.
@@ -21,6 +23,8 @@ pub struct Planned {
     pub step: Option<Step>,
     /// The changes of the stock that an undo reverts together with the step.
     pub stock: Vec<StockUndo>,
+    /// The images that an undo brings back after the step.
+    pub images: Vec<DeletedImage>,
     /// The changes that are left out.
     pub skips: Vec<SkippedChange>,
     /// Number of variants that the start or end of a sale does not reach, by market.
@@ -28,6 +32,8 @@ pub struct Planned {
     pub(super) category: Option<String>,
     pub(super) name: String,
     pub(super) later: Later,
+    /// The description of `images`.
+    pub(super) gallery: Option<FieldDiff>,
 }
 
 /// The reason why an undo cannot delete a product or a variant.
@@ -162,7 +168,9 @@ impl Planned {
 
     /// Whether it changes the catalog or the stock.
     pub fn has_effect(&self) -> bool {
-        self.step.is_some() || self.stock.iter().any(|undo| !undo.effect.is_empty())
+        self.step.is_some()
+            || !self.images.is_empty()
+            || self.stock.iter().any(|undo| !undo.effect.is_empty())
     }
 
     /// Whether a variant's sale, in the shop or in a market, was set after the action that is undone.
@@ -194,7 +202,11 @@ impl Planned {
         };
         Some(CatalogChange {
             subject,
-            fields: diff.fields,
+            fields: diff
+                .fields
+                .into_iter()
+                .chain(self.gallery.clone())
+                .collect(),
             stock: self
                 .stock
                 .iter()
@@ -212,6 +224,8 @@ impl Planned {
     pub fn refuse(&mut self, reason: SkipReason, detail: &str) {
         self.step = None;
         self.stock.clear();
+        self.images.clear();
+        self.gallery = None;
         self.skips = vec![SkippedChange {
             detail: detail.to_owned(),
             ..self.skipped(reason)

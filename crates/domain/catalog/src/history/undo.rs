@@ -36,7 +36,8 @@ fn field_names<T: PartialSchema>() -> HashSet<String> {
     fields.keys().cloned().collect()
 }
 
-/// Removes and reports the parts of a product's change that no write can revert: its images, and fields that only a later release knows.
+/// Removes and reports the parts of a product's change that no write can revert: images that it has added or edited, and fields
+/// that only a later release knows.
 pub(super) fn skip_irreversible(diff: &mut Diff, planned: &mut Planned) {
     diff.fields.retain_mut(|diff| {
         if diff.field == VARIANT {

@@ -127,7 +127,7 @@ pub struct StoredImage {
 }
 
 /// The file from which the renditions of an image are made.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Original {
     /// BLAKE3 hash of its bytes.
     pub content_hash: [u8; 32],

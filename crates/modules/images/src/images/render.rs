@@ -6,7 +6,7 @@ use metrics::{counter, histogram};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{CatalogError, ImageState, Rendition};
 use stanchion_jobs::{
-    Context, Failure, Handlers, InputHash, Invalid, Job, JobId, JobsError, NewJob, Policy,
+    Context, Failure, Handlers, InputHash, Invalid, Job, JobId, Jobs, JobsError, NewJob, Policy,
     Priority, Traceparent, Weight,
 };
 use stanchion_jobs_api::image_import::ImportImage;
@@ -73,6 +73,18 @@ impl Job for RenderImage {
     fn input(args: &RenderArgs) -> Option<InputHash> {
         Some(InputHash(*args.task.original.as_bytes()))
     }
+}
+
+/// Creates the job for one encoding, whose process may take `render_timeout`.
+pub(super) fn render_job(
+    jobs: &Jobs,
+    image: Uuid,
+    task: RenderTask,
+    render_timeout: Duration,
+) -> Result<NewJob, Invalid> {
+    let mut job = jobs.job::<RenderImage>(&RenderArgs { image, task })?;
+    job.policy.timeout = render_timeout + TRANSFER_TIMEOUT;
+    Ok(job)
 }
 
 impl Images {
@@ -149,10 +161,8 @@ impl Images {
             encoding,
             recipe,
         };
-        let args = RenderArgs { image, task };
-        let mut job = self.jobs.job::<RenderImage>(&args)?;
+        let mut job = render_job(&self.jobs, image, task, self.settings.render_timeout)?;
         job.traceparent = trace;
-        job.policy.timeout = self.settings.render_timeout + TRANSFER_TIMEOUT;
         Ok(job)
     }
 

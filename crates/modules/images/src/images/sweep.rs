@@ -22,6 +22,7 @@ impl Images {
     pub async fn sweep(&self, interval: Duration) {
         let mut ticks = tokio::time::interval(interval);
         let mut orphan = None;
+        let mut expired = None;
         let mut pending = None;
         let mut is_owner = true;
         // The first server of a new store claims it before a copy of the database can do so.
@@ -30,6 +31,7 @@ impl Images {
             ticks.tick().await;
             for result in [
                 self.delete_orphans(&mut orphan).await,
+                self.release_expired(&mut expired).await,
                 self.fail_abandoned(&mut pending).await,
                 self.collect().await,
             ] {
@@ -65,6 +67,19 @@ impl Images {
         self.catalog.forget_image(&mut tx, image).await?;
         Objects::release(&mut tx, image).await?;
         Ok(tx.commit().await?)
+    }
+
+    /// Gives up the originals of deleted images that can no longer be restored. `cursor` is the last one of the previous round.
+    async fn release_expired(&self, cursor: &mut Option<Uuid>) -> Result<(), ShopError> {
+        let expired = self.catalog.expired_images(*cursor, BATCH).await?;
+        let release = |id| async move {
+            let mut tx = self.store.begin().await?;
+            self.catalog.forget_expired_image(&mut tx, id).await?;
+            Objects::release(&mut tx, id).await?;
+            Ok(tx.commit().await?)
+        };
+        each(expired, cursor, release).await;
+        Ok(())
     }
 
     /// Marks pending images as failed if their job has ended. `cursor` is the last image of the previous round.

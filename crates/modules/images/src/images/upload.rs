@@ -253,6 +253,7 @@ impl Images {
         let mut tx = self.store.begin().await?;
         let mut locked = self.catalog.lock_images_with(&mut tx, image).await?;
         let product = locked.product().id;
+        self.keep_for_undo(&mut tx, &mut locked, image).await?;
         locked.remove(image);
         self.commit(tx, locked).await?;
         // A failure is harmless: the job finds no image and ends.

@@ -14,6 +14,7 @@ use std::time::Duration;
 use stanchion_catalog::history::{Planned, Run, SkipReason, SkippedChange, Step, Task};
 use stanchion_catalog::{CatalogError, Precondition, Write};
 use stanchion_guard::Switch;
+use stanchion_images::restore_images;
 use stanchion_kernel::Uuid;
 use stanchion_shop::{ATTEMPTS, ShopError};
 use stanchion_stock::{Refusal, StockError, StockRow};
@@ -230,8 +231,10 @@ impl Products {
                 written.push(current.id);
             }
         }
-        let restocked = group.iter().filter(|planned| !planned.stock.is_empty());
-        written.extend(restocked.map(|planned| planned.product_id));
+        let reverted = group
+            .iter()
+            .filter(|planned| reverts_stock_or_images(planned));
+        written.extend(reverted.map(|planned| planned.product_id));
         self.shared.cache.apply_write(written).await;
         Ok(Ok(()))
     }
@@ -265,6 +268,9 @@ impl Products {
                 Some(Step::Category(step)) => self.shop.catalog().revert_category(tx, step).await?,
                 None => self.revert_write_offs(tx, planned).await?,
             }
+            if !planned.images.is_empty() {
+                restore_images(&self.shop, tx, planned.product_id, &planned.images).await?;
+            }
         }
         if self
             .shop
@@ -282,11 +288,15 @@ impl Products {
 /// Whether a product can share its transaction, because it locks no stock that buyers would wait for.
 fn can_share(planned: &Planned) -> bool {
     match &planned.step {
-        _ if !planned.stock.is_empty() => false,
+        _ if reverts_stock_or_images(planned) => false,
         None => true,
         Some(Step::Write { write, .. }) => !write.reaches_stock(),
         Some(Step::Delete(_) | Step::Category(_)) => false,
     }
+}
+
+fn reverts_stock_or_images(planned: &Planned) -> bool {
+    !planned.stock.is_empty() || !planned.images.is_empty()
 }
 
 fn deletes_variants(planned: &Planned) -> bool {

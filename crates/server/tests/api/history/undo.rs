@@ -5,6 +5,7 @@ use serde_json::json;
 use stanchion_web::auth::Scope;
 
 use super::{Shop, undoing};
+use crate::product_saves::PHOTO;
 use crate::world::{Fetch as _, Pending as _, each, id_of};
 
 on_both_databases! {
@@ -14,6 +15,7 @@ on_both_databases! {
     an_undo_waits_for_carts_and_unshipped_orders
     deleted_products_are_restored_unless_their_skus_are_in_use
     changes_of_variants_and_categories_are_undone
+    a_deleted_image_is_restored_once_with_its_caption_and_its_variants
     an_undo_respects_names_that_have_a_new_meaning
     an_undo_ignores_the_intermediate_values_of_its_action
 }
@@ -214,6 +216,44 @@ async fn changes_of_variants_and_categories_are_undone(shop: Shop) {
     shop.undo(&edit).await;
     shop.undo(&creation).await;
     assert_eq!(shop.request(Method::GET, path).status().await, 404);
+}
+
+async fn a_deleted_image_is_restored_once_with_its_caption_and_its_variants(shop: Shop) {
+    shop.create("a", json!({})).await;
+    let variant = shop.get("/v1/products/a").await["variants"][0].clone();
+    let path = format!(
+        "/v1/products/a/images?alt=Lit&position=3&variant={}",
+        id_of(&variant)
+    );
+    let upload = shop
+        .request(Method::POST, &path)
+        .header("content-type", "image/jpeg");
+    assert_eq!(upload.body(PHOTO).status().await, 202);
+    let image_path = async || {
+        format!(
+            "/v1/images/{}",
+            id_of(&shop.get("/v1/products/a").await["images"][0])
+        )
+    };
+    let deletion = shop.delete(&image_path().await).await;
+
+    assert_eq!(shop.preview(&undoing(&deletion)).await["changed"], 1);
+    assert_eq!(shop.undo(&deletion).await["skips"], json!([]));
+    let page = shop.get("/v1/products/a").await;
+    assert_eq!(each(&page["images"], "/alt"), json!(["Lit"]));
+    assert_eq!(page["images"][0]["position"], 3);
+    assert_eq!(
+        page["variants"][0]["image_ids"],
+        each(&page["images"], "/id")
+    );
+
+    // Deleting it again is a later decision.
+    let again = shop.delete(&image_path().await).await;
+    assert_eq!(shop.undo(&deletion).await["change_count"], 0);
+    shop.execute("DELETE FROM stanchion_catalog.deleted_images")
+        .await;
+    let expired = shop.undo(&again).await;
+    assert_eq!(each(&expired["skips"], "/reason"), json!(["irreversible"]));
 }
 
 async fn an_undo_respects_names_that_have_a_new_meaning(shop: Shop) {

@@ -48,5 +48,9 @@ VALUES ('fr', 'tente légère', '["legere"]', 3, unixepoch() * 1000000);
 INSERT INTO stanchion_catalog_runs (action_id, task, phase, next_id, total, done, skipped, canceled_by)
 SELECT max(id), '{"operation":{"type":"delete"},"can_write_off":false}', 'finished', zeroblob(16), 1, 1, 1, 'Zoë'
 FROM stanchion_catalog_actions;
+INSERT INTO stanchion_catalog_stock_changes (action_id, product_id, sku, version, name, diff, undone_by)
+VALUES (x'ffffffff000070008000000000000001', x'ffffffff000070008000000000000002', 'TENT', 1, 'Tent', '{}', x'ffffffff000070008000000000000003');
+INSERT INTO stanchion_catalog_deleted_images (id, image_id, image, is_restored)
+VALUES (x'ffffffff000070008000000000000004', x'ffffffff000070008000000000000005', '{}', 1);
 INSERT INTO stanchion_catalog_run_items (action_id, product_id, is_refused, skips)
 SELECT action_id, randomblob(16), 1, '[{"name":"Mütze","reason":"refused","detail":"It cannot be changed."}]' FROM stanchion_catalog_runs;

@@ -93,6 +93,20 @@ impl ImagesClient {
         self.restart().await;
     }
 
+    /// Ends the time in which deleted images can be restored, by clearing the time in the ids of their records.
+    pub(super) fn expire_deleted_images(&self) {
+        let database = rusqlite::Connection::open(self.directory.path().join("shop.db"));
+        let expire = "BEGIN IMMEDIATE;
+            UPDATE stanchion_store_object_references SET owner = unhex('000000000000' || substr(hex(owner), 13))
+            WHERE owner IN (SELECT id FROM stanchion_catalog_deleted_images);
+            UPDATE stanchion_catalog_deleted_images SET id = unhex('000000000000' || substr(hex(id), 13));
+            COMMIT";
+        database
+            .expect("a database")
+            .execute_batch(expire)
+            .expect(expire);
+    }
+
     /// Starts the server again in the same directory.
     pub(super) async fn restart(&mut self) {
         let key = self.key.clone();

@@ -35,7 +35,8 @@ async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
 
     let printed = succeed(adopt().arg("--force")).await;
     assert_contains(&printed, "the previous owner was");
-    client.wait_for_files(0).await;
+    // The original stays for an undo.
+    client.wait_for_files(1).await;
 }
 
 #[tokio::test]

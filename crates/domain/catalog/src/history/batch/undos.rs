@@ -9,7 +9,7 @@ use super::{Batch, Item};
 use crate::history::diff::{VARIANT, fingerprint};
 use crate::history::planned::Obstacle;
 use crate::history::reads::Recorded;
-use crate::history::{ChangeKind, FieldDiff, Planned, SkipReason, Step, undo};
+use crate::history::{ChangeKind, FieldDiff, Planned, SkipReason, Step, images, undo};
 use crate::{CatalogError, Product, ProductInput, Status, VariantFields, Write, prepare};
 
 impl Batch {
@@ -67,6 +67,7 @@ impl Batch {
             return Ok(());
         }
         undo::join_repeated_fields(&mut item.changes);
+        let deleted_images = images::take_deletions(&mut item.changes, item.images);
         for change in &mut item.changes {
             if change.subject.category.is_none() {
                 undo::skip_irreversible(&mut change.diff, planned);
@@ -102,6 +103,10 @@ impl Batch {
                 Some(remains) => self.plan_restore(remains, &item.changes, planned)?,
             },
             (ChangeKind::Updated, Some(product)) => {
+                if !deleted_images.is_empty() {
+                    planned.gallery = Some(images::describe(&product, &deleted_images));
+                    planned.images = deleted_images;
+                }
                 self.revert_update(product, &item.changes, stocked, planned)?;
             }
             (ChangeKind::Created | ChangeKind::Restored, Some(product)) => {

@@ -24,7 +24,11 @@ export function historyCard(view, id, tree, { isDeleted = false } = {}) {
   const canUndo = ({ kind, fields }) =>
     isDeleted
       ? kind === "deleted"
-      : kind === "updated" && fields.some(({ field }) => field !== "images");
+      : kind === "updated" &&
+        fields.some(
+          ({ field, before, after }) =>
+            field !== "images" || Object(before).length > Object(after).length,
+        );
   /** @param {Schemas["HistoryEntry"]} entry */
   const item = (entry) =>
     h(

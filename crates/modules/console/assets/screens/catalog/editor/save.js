@@ -176,7 +176,8 @@ async function mayRemove(draft) {
         units ? `, and writes off ${units}. ` : ", with any stock. ",
         "The history can bring back a variant and its stock. ",
       ],
-      removedImages.length > 0 && "A deleted image cannot be restored.",
+      removedImages.length > 0 &&
+        "The history can bring back an image for 30 days.",
     ),
   );
 }

@@ -371,6 +371,7 @@ exports.variants = async (user) => {
     "CAP-L-RED red",
     "CAP-L-BLUE",
   ]);
+  assert.equal((await user.api("GET", "/v1/actions")).items.length, 1);
   await user.until("/v1/products/cap", isRendered);
 
   // A new size gets the images of its color, and a renamed value keeps its variants.
@@ -423,6 +424,16 @@ exports.variants = async (user) => {
     "CAP-S-RED",
     "CAP-M-RED",
     "CAP-M-NAVY all",
+  ]);
+
+  // One undo takes back that whole save, and brings back the image.
+  await user.press("Undo", page.locator(".history li").first());
+  await user.saves(() => user.confirm("Undo now"));
+  assert.deepEqual(await pictures("cap"), [
+    "all,red",
+    "CAP-S-RED red",
+    "CAP-M-RED red",
+    "CAP-M-NAVY",
   ]);
 
   // Proposed SKUs give way to those of other products, and sizes need no space after their commas.

@@ -79,6 +79,8 @@ exports.table = async (user) => {
     (await all(user)).map(({ price }) => price.amount),
     [...numbered(20).map((_, n) => 2050 + 100 * n), 1000],
   );
+  const [save] = (await user.api("GET", "/v1/actions")).items;
+  assert.equal(save.change_count, 20);
 
   await user.fill({
     "On hand of MUG-00": 15,
