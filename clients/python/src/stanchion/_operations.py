@@ -93,7 +93,7 @@ class Operations(Transport):
 
         The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished`
         is true, and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that
-        have units, unless you also have the scope `stock:write`.
+        have units, unless you also have the scope `stock:write`. An undo with `stock: true` requires that scope.
 
         Send an `Idempotency-Key`, so that a retry does not raise the prices a second time."""
         return cast(
@@ -380,7 +380,8 @@ class Operations(Transport):
     def delete_image(self, id: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a product image (`DELETE /v1/images/{id}`).
 
-        It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while."""
+        It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while. For 30 days, you can
+        restore it by undoing the action with `POST /v1/actions`."""
         return cast("None", self._send(Route("DELETE", f"/v1/images/{segment(id)}", "never", "json"), options))
 
     def update_image(self, id: str, body: types.ImagePatch, **options: Unpack[RequestOptions]) -> types.Image:
@@ -2398,7 +2399,7 @@ class AsyncOperations(AsyncTransport):
 
         The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished`
         is true, and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that
-        have units, unless you also have the scope `stock:write`.
+        have units, unless you also have the scope `stock:write`. An undo with `stock: true` requires that scope.
 
         Send an `Idempotency-Key`, so that a retry does not raise the prices a second time."""
         return cast(
@@ -2692,7 +2693,8 @@ class AsyncOperations(AsyncTransport):
     async def delete_image(self, id: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a product image (`DELETE /v1/images/{id}`).
 
-        It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while."""
+        It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while. For 30 days, you can
+        restore it by undoing the action with `POST /v1/actions`."""
         return cast("None", await self._send(Route("DELETE", f"/v1/images/{segment(id)}", "never", "json"), options))
 
     async def update_image(self, id: str, body: types.ImagePatch, **options: Unpack[RequestOptions]) -> types.Image:

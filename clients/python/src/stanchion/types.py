@@ -65,7 +65,7 @@ class ActionWarning(TypedDict):
     kind: str
     """
     `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. An undo warns only
-    of a `kept_sale`, whose price is less than half of the restored one.
+    of a `kept_sale`, which is newer than the price that is undone, or less than half of the restored one.
     """
     message: str
     """
@@ -4071,6 +4071,10 @@ class BulkOperation(TypedDict):
     """
     For `undo`: the action to revert.
     """
+    stock: NotRequired[bool | None]
+    """
+    For `undo`: whether to revert the action's changes of quantities and stock settings too. This requires the scope `stock:write`.
+    """
 
 
 class CatalogChange(ChangeSubject):
@@ -4081,6 +4085,11 @@ class CatalogChange(ChangeSubject):
     fields: list[FieldDiff]
     """
     The changed fields; empty for a new or restored product.
+    """
+    stock: NotRequired[list[FieldDiff]]
+    """
+    The changes of its stock: `on_hand.LOCATION`, `confirmed` for imported orders, and settings such as `backorder_limit`. They need
+    the scope `stock:read`, and a product's history leaves them out.
     """
 
 
@@ -5619,7 +5628,8 @@ class SkippedChange(TypedDict):
     """
     field: NotRequired[str]
     """
-    The skipped field. Without one, the whole product or category stays as it is.
+    The skipped field. Without one, the whole product or category stays as it is, except that an undo hides a product that it
+    cannot delete. `stock` stands for all quantities and stock settings of a SKU.
     """
     sku: NotRequired[str]
     """
@@ -6289,7 +6299,11 @@ class Action(TypedDict):
     """
     change_count: int
     """
-    Number of its changes, usually one for each product. Counting stops at 10,000.
+    Number of products and categories that it has changed. Counting stops at 10,000.
+    """
+    changes_stock: bool
+    """
+    Whether it has changed quantities or stock settings, which an undo with `stock: true` reverts.
     """
     example: NotRequired[ChangeSubject]
     """
@@ -6320,8 +6334,8 @@ class ActionInput(TypedDict):
     """
     unchanged_since: NotRequired[str | None]
     """
-    `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo compares
-    values instead.
+    `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo keeps
+    later changes anyway.
     """
 
 

@@ -77,7 +77,7 @@ export class Operations extends Transport {
    *
    * The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished` is
    * true, and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that have units,
-   * unless you also have the scope `stock:write`.
+   * unless you also have the scope `stock:write`. An undo with `stock: true` requires that scope.
    *
    * Send an `Idempotency-Key`, so that a retry does not raise the prices a second time.
    */
@@ -337,7 +337,8 @@ export class Operations extends Transport {
   /**
    * Delete a product image (`DELETE /v1/images/{id}`).
    *
-   * It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while.
+   * It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while. For 30 days, you can
+   * restore it by undoing the action with `POST /v1/actions`.
    */
   deleteImage(id: string, options?: RequestOptions): Promise<void> {
     return this.send({ method: "DELETE", path: `/v1/images/${segment(id)}`, retry: "never", returns: "json" }, options);

@@ -122,7 +122,7 @@ export interface paths {
          * Start a bulk change or an undo
          * @description The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished` is true,
          *     and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that have units, unless you
-         *     also have the scope `stock:write`.
+         *     also have the scope `stock:write`. An undo with `stock: true` requires that scope.
          *
          *     Send an `Idempotency-Key`, so that a retry does not raise the prices a second time.
          */
@@ -449,7 +449,8 @@ export interface paths {
         post?: never;
         /**
          * Delete a product image
-         * @description It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while.
+         * @description It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while. For 30 days, you
+         *     can restore it by undoing the action with `POST /v1/actions`.
          */
         delete: operations["delete_image"];
         options?: never;
@@ -2594,9 +2595,11 @@ export interface components {
             created_at: string;
             /**
              * Format: int64
-             * @description Number of its changes, usually one for each product. Counting stops at 10,000.
+             * @description Number of products and categories that it has changed. Counting stops at 10,000.
              */
             change_count: number;
+            /** @description Whether it has changed quantities or stock settings, which an undo with `stock: true` reverts. */
+            changes_stock: boolean;
             /** @description One of its changes. */
             example?: components["schemas"]["ChangeSubject"];
             /** @description The operation of a bulk change or an undo; missing if only a later release knows it. */
@@ -2612,8 +2615,8 @@ export interface components {
             product_ids?: string[] | null;
             /**
              * Format: date-time
-             * @description `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo compares
-             *     values instead.
+             * @description `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo keeps
+             *     later changes anyway.
              */
             unchanged_since?: string | null;
         };
@@ -2698,7 +2701,7 @@ export interface components {
         ActionWarning: {
             /**
              * @description `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. An undo warns only
-             *     of a `kept_sale`, whose price is less than half of the restored one.
+             *     of a `kept_sale`, which is newer than the price that is undone, or less than half of the restored one.
              */
             kind: string;
             /** @description Explanation, as a sentence. */
@@ -2916,6 +2919,8 @@ export interface components {
              * @description For `undo`: the action to revert.
              */
             action_id?: string | null;
+            /** @description For `undo`: whether to revert the action's changes of quantities and stock settings too. This requires the scope `stock:write`. */
+            stock?: boolean | null;
         };
         /**
          * @description The types of bulk operations.
@@ -2953,6 +2958,11 @@ export interface components {
         CatalogChange: components["schemas"]["ChangeSubject"] & {
             /** @description The changed fields; empty for a new or restored product. */
             fields: components["schemas"]["FieldDiff"][];
+            /**
+             * @description The changes of its stock: `on_hand.LOCATION`, `confirmed` for imported orders, and settings such as `backorder_limit`. They need
+             *     the scope `stock:read`, and a product's history leaves them out.
+             */
+            stock?: components["schemas"]["FieldDiff"][];
         };
         /**
          * @description The kinds of changes in the history.
@@ -6824,7 +6834,10 @@ export interface components {
             category?: string;
             /** @description Its name; empty for an unknown product. */
             name: string;
-            /** @description The skipped field. Without one, the whole product or category stays as it is. */
+            /**
+             * @description The skipped field. Without one, the whole product or category stays as it is, except that an undo hides a product that it
+             *     cannot delete. `stock` stands for all quantities and stock settings of a SKU.
+             */
             field?: string;
             /** @description SKU of the variant that has the field. */
             sku?: string;
@@ -11347,7 +11360,10 @@ export interface operations {
     delete_image: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                "Action-Key"?: string | null;
+            };
             path: {
                 /** @description Id of the image */
                 id: string;
@@ -11449,7 +11465,10 @@ export interface operations {
     update_image: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                "Action-Key"?: string | null;
+            };
             path: {
                 /** @description Id of the image */
                 id: string;
@@ -18324,6 +18343,8 @@ export interface operations {
             header?: {
                 /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
+                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                "Action-Key"?: string | null;
             };
             path?: never;
             cookie?: never;
@@ -18614,6 +18635,8 @@ export interface operations {
             header: {
                 /** @description `ETag` of the version to change, or `*` for any version */
                 "If-Match": string;
+                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                "Action-Key"?: string | null;
             };
             path: {
                 /** @description Id of the product, or a slug that it has or had */
@@ -18915,6 +18938,8 @@ export interface operations {
             header: {
                 /** @description `ETag` of the version to change, or `*` for any version */
                 "If-Match": string;
+                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                "Action-Key"?: string | null;
             };
             path: {
                 /** @description Id of the product, or a slug that it has or had */
@@ -19197,7 +19222,10 @@ export interface operations {
                 /** @description Id of a variant that the images show; they are added to its `image_ids` */
                 variant?: string;
             };
-            header?: never;
+            header?: {
+                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                "Action-Key"?: string | null;
+            };
             path: {
                 /** @description Id or slug of the product */
                 product: string;
