@@ -243,7 +243,7 @@ fn cannot_list() -> StoreError {
     StoreError::Config("this database cannot list its stock".to_owned())
 }
 
-fn movement_kind(name: String) -> Result<MovementKind, StoreError> {
+pub(crate) fn movement_kind(name: String) -> Result<MovementKind, StoreError> {
     serde_json::from_value(name.into()).map_err(corrupt)
 }
 

@@ -20,6 +20,7 @@ mod locked_rows;
 mod model;
 mod observe;
 mod request;
+mod reservation_movements;
 mod retention;
 mod stock;
 mod strategy;
@@ -45,6 +46,7 @@ pub use request::{
     Adjust, Amend, Configure, Confirm, Count, Expire, Fulfill, MAX_COUNT_AGE, MAX_REASON,
     MAX_REFERENCE, Release, Reserve, Return, Transfer, Unfulfill,
 };
+pub use reservation_movements::{ReservationMovement, ReservationMovements};
 pub use retention::{MIN_RETENTION, OpeningBalance, Removed, Retention};
 pub use stanchion_kernel::{Timestamp, Uuid};
 pub use stanchion_store::idempotency::IdempotencyKey;

@@ -76,6 +76,12 @@ fn of_stock() -> Vec<Route<Arc<Inventory>>> {
 fn of_orders() -> Vec<Route<Arc<Inventory>>> {
     vec![
         Route::new(
+            routes!(reservations::movements::list_reservation_movements),
+            Key(StockRead),
+            Lists,
+        )
+        .compressed(),
+        Route::new(
             routes!(reservations::confirm::confirm_reservation),
             SELL,
             Sales,

@@ -7,6 +7,7 @@ mod idempotency;
 mod lists;
 mod locations;
 mod offers;
+mod order_history;
 mod orders;
 mod payments;
 mod problems;

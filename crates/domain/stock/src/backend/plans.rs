@@ -3,16 +3,18 @@
 use stanchion_store::{Backend, Sqlite, Store};
 use tempfile::TempDir;
 
-use crate::{MIGRATIONS, former_skus, later, locations, retention};
+use crate::{MIGRATIONS, former_skus, later, locations, reservation_movements, retention};
 
 /// The statements that both databases share, each with the index that it has to use on PostgreSQL.
-pub(crate) const SHARED: [(&str, &str); 13] = [
+pub(crate) const SHARED: [(&str, &str); 15] = [
     (former_skus::PRESENT, "former_skus_pkey"),
     (former_skus::FORMER, "former_skus_by_present"),
     (former_skus::ADD, "former_skus_by_present"),
     (former_skus::REDIRECT, "former_skus_by_present"),
     (later::LATER, "stock_movements_pkey"),
     (locations::IN_USE, "stock_pkey"),
+    (reservation_movements::FIRST_SINCE, "stock_movements_pkey"),
+    (reservation_movements::IN_RANGE, "stock_movements_pkey"),
     (retention::FIRST_MOVEMENTS, "stock_movements_pkey"),
     (retention::OLDEST, "stock_movements_pkey"),
     (retention::DELETE_MOVEMENTS, "stock_movements_pkey"),

@@ -119,7 +119,7 @@ pub(super) fn location(code: &str) -> Option<&str> {
     (code != DEFAULT_LOCATION).then_some(code)
 }
 
-pub(super) fn parse_location(code: Option<String>) -> Option<String> {
+pub(crate) fn parse_location(code: Option<String>) -> Option<String> {
     let place = code.unwrap_or_else(|| DEFAULT_LOCATION.to_owned());
     (place != BACKORDER).then_some(place)
 }

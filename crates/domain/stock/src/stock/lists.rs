@@ -61,6 +61,8 @@ pub struct ReservationFilter {
     pub only_short: bool,
     /// Whether to list only [imported](Reservation::imported) reservations.
     pub only_imported: bool,
+    /// Whether to list only orders, which have a [time of confirmation](Reservation::confirmed_at).
+    pub only_paid: bool,
 }
 
 /// A position in a list of reservations. It is valid only with the same filter.
@@ -372,6 +374,7 @@ impl ReservationFilter {
             && self.location.is_none()
             && !self.only_short
             && !self.only_imported
+            && !self.only_paid
     }
 
     fn matches(&self, found: &Reservation, former: &[FormerSku], short: &[StockRow]) -> bool {
@@ -395,6 +398,7 @@ impl ReservationFilter {
         self.state.is_none_or(|state| state == found.state)
             && (!needs_part || !parts.is_empty())
             && (!self.only_imported || found.imported)
+            && (!self.only_paid || found.confirmed_at.is_some())
             && (!self.only_short || (found.state.is_open() && parts.into_iter().any(is_short)))
     }
 

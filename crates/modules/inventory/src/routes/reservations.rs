@@ -6,6 +6,7 @@ pub(crate) mod expire;
 pub(crate) mod fulfill;
 pub(crate) mod get;
 pub(crate) mod list;
+pub(crate) mod movements;
 pub(crate) mod release;
 pub(crate) mod returns;
 pub(crate) mod unfulfill;

@@ -13,6 +13,8 @@ on_both_databases! {
     stock_is_searched_by_name_sku_and_barcode
     stock_is_sorted_and_filtered_at_each_location
     movements_and_reservations_are_listed_newest_first
+    several_skus_are_looked_up_at_once
+    orders_are_listed_without_carts
 }
 
 /// Checks the SKUs that each query lists.
@@ -264,4 +266,38 @@ async fn reservations_are_filtered_by_location_and_by_an_untracked_sku(shop: Sho
         unknown["unmatched_filters"],
         json!([{"name": "location", "value": "berln"}])
     );
+}
+
+async fn several_skus_are_looked_up_at_once(shop: Shop) {
+    let key = shop.world.key(&[Scope::StockRead]).await;
+    let reader = Shop { key, ..shop };
+    let path = "/v1/stock?sku=OLD&sku=LAMP&sku=NONE&sku=LAMP";
+    let page = reader.get(path).ok().await;
+    let lamp = reader.get("/v1/stock/LAMP").ok().await;
+    let archived = reader.get("/v1/stock/OLD").ok().await;
+    assert!(archived.get("product").is_none());
+    assert_eq!(page["items"], json!([lamp, archived]));
+    for more in ["state=low", "sort=name", "q=a", "sku=A&limit=1", "sku=%00"] {
+        let path = format!("/v1/stock?sku=LAMP&{more}");
+        reader.get(&path).refused(400, "bad-request").await;
+    }
+}
+
+async fn orders_are_listed_without_carts(shop: Shop) {
+    shop.receive("LAMP", 9).await;
+    let canceled = shop.create_order("LAMP", 1).await;
+    let given_up = shop.create_reservation("LAMP", 1).await;
+    for path in [&canceled, &given_up] {
+        shop.settle(path, "release").ok().await;
+    }
+    shop.create_order("LAMP", 1).await;
+    shop.create_reservation("LAMP", 1).await;
+    for (query, states) in [
+        ("paid=true", json!(["confirmed", "released"])),
+        ("paid=true&state=released", json!(["released"])),
+        ("paid=true&state=held", json!([])),
+    ] {
+        let path = format!("/v1/reservations?{query}");
+        assert_eq!(shop.list_field(&path, "state").await, states, "{query}");
+    }
 }

@@ -58,8 +58,12 @@ async fn every_statement_uses_an_index() {
     );
     for (sql, _) in SHARED {
         let plan = file.plan(for_sqlite(sql));
+        // These are the results of subqueries, and not tables.
+        let tables = ["SCAN page", "SCAN search", "SCAN CONSTANT ROW"]
+            .iter()
+            .fold(plan.clone(), |plan, step| plan.replace(step, ""));
         assert!(
-            !plan.replace("SCAN page", "").contains("SCAN") && !plan.contains("FOR ORDER BY"),
+            !tables.contains("SCAN") && !plan.contains("FOR ORDER BY"),
             "{sql}\n{plan}"
         );
     }

@@ -44,6 +44,8 @@ pub(crate) struct ReservationsQuery {
     short: Option<bool>,
     /// `true` for only those that stand for the unshipped orders of another shop system
     imported: Option<bool>,
+    /// `true` for only orders: reservations that were confirmed, even if they have been shipped or canceled since
+    paid: Option<bool>,
     /// Maximum number of reservations; default 50
     #[serde(default)]
     #[param(inline)]
@@ -80,6 +82,7 @@ pub(crate) async fn list_reservations(
         location: query.location,
         only_short: only("short", query.short)?,
         only_imported: only("imported", query.imported)?,
+        only_paid: only("paid", query.paid)?,
     };
     let stock = inventory.shop.stock();
     let page = stock.reservations(&filter, cursor, query.limit.get());

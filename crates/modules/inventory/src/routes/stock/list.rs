@@ -1,9 +1,10 @@
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::Status;
+use stanchion_catalog::{Status, normalize_sku};
 use stanchion_shop::access::{can_read, can_read_inactive};
 use stanchion_shop::problems::to_problem;
 use stanchion_shop::{Availability, ShopError, UnmatchedFilter};
@@ -50,6 +51,11 @@ pub(crate) struct StockListQuery {
     /// A whole SKU, or a barcode with or without leading zeros
     #[param(max_length = 200)]
     code: Option<String>,
+    /// Up to `limit` whole SKUs, instead of any other filter or order. The page has what `GET /v1/stock/{sku}` returns for each of them
+    /// that belongs to a variant
+    #[serde(default)]
+    #[param(max_items = 100)]
+    sku: Vec<String>,
     /// Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its units, without
     /// backorders. At a location that is not sellable, all SKUs are sold out.
     location: Option<String>,
@@ -67,11 +73,23 @@ pub(crate) struct StockListQuery {
 
 impl QueryParameters for StockListQuery {}
 
+impl StockListQuery {
+    /// Whether it has a filter other than `sku`, an order or a cursor.
+    fn is_search(&self) -> bool {
+        let texts = [&self.q, &self.code, &self.location, &self.cursor];
+        texts.iter().any(|text| text.is_some())
+            || self.state.is_some()
+            || self.status.is_some()
+            || self.short
+            || self.sort != StockSort::Sku
+    }
+}
+
 /// List stock levels
 ///
 /// A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
-/// `catalog:write` see only variants that are for sale. If you sort by units, a SKU whose stock changes between two pages can be skipped or
-/// repeated.
+/// `catalog:write` find only variants that are for sale, unless they name them with `sku`. If you sort by units, a SKU whose stock changes
+/// between two pages can be skipped or repeated.
 #[utoipa::path(get, path = "/v1/stock", tag = "stock",
     params(StockListQuery),
     responses((status = 200, description = "Page of results", body = StockPage)))]
@@ -80,6 +98,9 @@ pub(crate) async fn list_stock(
     caller: Caller,
     Query(parameters): Query<StockListQuery>,
 ) -> Result<Json<StockPage>, Problem> {
+    if !parameters.sku.is_empty() {
+        return look_up(&inventory, &caller, parameters).await.map(Json);
+    }
     let mut query = StockQuery {
         state: parameters.state,
         status: parameters.status,
@@ -133,6 +154,28 @@ pub(crate) async fn list_stock(
         next_cursor,
         unmatched_filters: Vec::new(),
     }))
+}
+
+/// Reads the stock levels that `sku` names.
+async fn look_up(
+    inventory: &Inventory,
+    caller: &Caller,
+    parameters: StockListQuery,
+) -> Result<StockPage, Problem> {
+    if parameters.is_search() || parameters.sku.len() > parameters.limit.get() as usize {
+        let detail = "`sku` takes at most `limit` values, and no other filter, order or cursor";
+        return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail));
+    }
+    let mut skus = BTreeSet::new();
+    for sku in parameters.sku {
+        skus.extend(check_text("sku", Some(sku))?.map(normalize_sku));
+    }
+    let skus: Vec<_> = skus.iter().map(String::as_str).collect();
+    let views = StockView::read(inventory, caller, &skus).await?;
+    Ok(StockPage {
+        items: views.into_iter().flatten().collect(),
+        ..StockPage::default()
+    })
 }
 
 /// Returns a list's filter `location` if no location has that code.

@@ -1,0 +1,62 @@
+//! The movements of one reservation.
+
+use serde_json::{Value, json};
+
+use super::shop::{Shop, one_line};
+use crate::world::Pending as _;
+
+on_both_databases! {
+    an_order_lists_only_its_own_movements_also_under_a_former_sku
+}
+
+/// Returns the kind, the quantity and the SKU of each movement of the reservation at `path`.
+async fn steps(shop: &Shop, path: &str) -> Vec<String> {
+    let found = shop.get(&format!("{path}/movements")).ok().await;
+    assert_eq!(found["complete"], true);
+    let describe = |item: &Value| {
+        let text = format!("{} {} {}", item["kind"], item["quantity"], item["sku"]);
+        text.replace('"', "")
+    };
+    let items = found["items"].as_array().unwrap();
+    items.iter().map(describe).collect()
+}
+
+async fn an_order_lists_only_its_own_movements_also_under_a_former_sku(shop: Shop) {
+    shop.receive("LAMP", 9).await;
+    let order = shop.create_order("LAMP", 5).await;
+    let other = shop.create_order("LAMP", 1).await;
+    let step = async |action: &str, sku: &str, quantity: i64| {
+        let body = json!({"lines": one_line(sku, quantity)});
+        let path = format!("{order}/{action}");
+        shop.post(&path, Some(action), body).ok().await;
+    };
+    step("fulfill", "LAMP", 3).await;
+    let renamed = shop.edit_product("LAMP", json!({"sku": "LIGHT"}));
+    renamed.ok().await;
+    step("unfulfill", "LIGHT", 1).await;
+    shop.settle(&order, "release").ok().await;
+    let returned = json!({"lines": one_line("LIGHT", 2), "location": "default"});
+    let path = format!("{order}/returns");
+    shop.post(&path, Some("return"), returned).ok().await;
+
+    assert_eq!(
+        steps(&shop, &order).await,
+        [
+            "reserved 5 LIGHT",
+            "confirmed 5 LIGHT",
+            "fulfilled 3 LIGHT",
+            "fulfilled -1 LIGHT",
+            "released 3 LIGHT",
+            "returned 2 LIGHT",
+        ]
+    );
+    assert_eq!(
+        steps(&shop, &other).await,
+        ["reserved 1 LIGHT", "confirmed 1 LIGHT"]
+    );
+    let found = shop.get(&format!("{order}/movements")).ok().await;
+    assert!(found["items"][2]["author_name"].is_string(), "{found}");
+    shop.get("/v1/reservations/00000000-0000-7000-8000-000000000000/movements")
+        .refused(404, "not-found")
+        .await;
+}
