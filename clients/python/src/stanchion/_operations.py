@@ -1294,6 +1294,7 @@ class Operations(Transport):
         state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
+        paid: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -1316,6 +1317,7 @@ class Operations(Transport):
                         "state": state,
                         "short": short,
                         "imported": imported,
+                        "paid": paid,
                         "limit": limit,
                         "cursor": cursor,
                     },
@@ -1333,6 +1335,7 @@ class Operations(Transport):
         state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
+        paid: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -1346,6 +1349,7 @@ class Operations(Transport):
                 state=state,
                 short=short,
                 imported=imported,
+                paid=paid,
                 limit=limit,
                 cursor=cursor,
                 **options,
@@ -1482,6 +1486,16 @@ class Operations(Transport):
                 ),
                 options,
             ),
+        )
+
+    def list_reservation_movements(self, id: str, **options: Unpack[RequestOptions]) -> types.ReservationMovements:
+        """List a reservation's stock movements (`GET /v1/reservations/{id}/movements`).
+
+        Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked variants and returns that were not
+        restocked have no movements. Those of a line that was removed, and those older than `stock.retention_days`, are left out. The
+        search examines up to 100,000 movements of the reservation's SKUs, starting at its creation, and returns up to 2,000."""
+        return cast(
+            "types.ReservationMovements", self._send(Route("GET", f"/v1/reservations/{segment(id)}/movements", "safe", "json"), options)
         )
 
     def release_reservation(
@@ -1786,6 +1800,7 @@ class Operations(Transport):
         short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
+        sku: list[str] | Set[str] | None = None,
         location: str | None = None,
         sort: Literal["sku", "name", "available", "-available"] | None = None,
         limit: int | None = None,
@@ -1795,8 +1810,8 @@ class Operations(Transport):
         """List stock levels (`GET /v1/stock`).
 
         A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers
-        without `catalog:write` see only variants that are for sale. If you sort by units, a SKU whose stock changes between two
-        pages can be skipped or repeated."""
+        without `catalog:write` find only variants that are for sale, unless they name them with `sku`. If you sort by units, a SKU
+        whose stock changes between two pages can be skipped or repeated."""
         return cast(
             "types.StockPage",
             self._send(
@@ -1811,6 +1826,7 @@ class Operations(Transport):
                         "short": short,
                         "q": q,
                         "code": code,
+                        "sku": sku,
                         "location": location,
                         "sort": sort,
                         "limit": limit,
@@ -1829,6 +1845,7 @@ class Operations(Transport):
         short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
+        sku: list[str] | Set[str] | None = None,
         location: str | None = None,
         sort: Literal["sku", "name", "available", "-available"] | None = None,
         limit: int | None = None,
@@ -1838,7 +1855,17 @@ class Operations(Transport):
         """Iterate over the items of all pages of `list_stock`."""
         while True:
             page = self.list_stock(
-                state=state, status=status, short=short, q=q, code=code, location=location, sort=sort, limit=limit, cursor=cursor, **options
+                state=state,
+                status=status,
+                short=short,
+                q=q,
+                code=code,
+                sku=sku,
+                location=location,
+                sort=sort,
+                limit=limit,
+                cursor=cursor,
+                **options,
             )
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
@@ -3642,6 +3669,7 @@ class AsyncOperations(AsyncTransport):
         state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
+        paid: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -3664,6 +3692,7 @@ class AsyncOperations(AsyncTransport):
                         "state": state,
                         "short": short,
                         "imported": imported,
+                        "paid": paid,
                         "limit": limit,
                         "cursor": cursor,
                     },
@@ -3681,6 +3710,7 @@ class AsyncOperations(AsyncTransport):
         state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
+        paid: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -3694,6 +3724,7 @@ class AsyncOperations(AsyncTransport):
                 state=state,
                 short=short,
                 imported=imported,
+                paid=paid,
                 limit=limit,
                 cursor=cursor,
                 **options,
@@ -3831,6 +3862,17 @@ class AsyncOperations(AsyncTransport):
                 ),
                 options,
             ),
+        )
+
+    async def list_reservation_movements(self, id: str, **options: Unpack[RequestOptions]) -> types.ReservationMovements:
+        """List a reservation's stock movements (`GET /v1/reservations/{id}/movements`).
+
+        Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked variants and returns that were not
+        restocked have no movements. Those of a line that was removed, and those older than `stock.retention_days`, are left out. The
+        search examines up to 100,000 movements of the reservation's SKUs, starting at its creation, and returns up to 2,000."""
+        return cast(
+            "types.ReservationMovements",
+            await self._send(Route("GET", f"/v1/reservations/{segment(id)}/movements", "safe", "json"), options),
         )
 
     async def release_reservation(
@@ -4140,6 +4182,7 @@ class AsyncOperations(AsyncTransport):
         short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
+        sku: list[str] | Set[str] | None = None,
         location: str | None = None,
         sort: Literal["sku", "name", "available", "-available"] | None = None,
         limit: int | None = None,
@@ -4149,8 +4192,8 @@ class AsyncOperations(AsyncTransport):
         """List stock levels (`GET /v1/stock`).
 
         A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers
-        without `catalog:write` see only variants that are for sale. If you sort by units, a SKU whose stock changes between two
-        pages can be skipped or repeated."""
+        without `catalog:write` find only variants that are for sale, unless they name them with `sku`. If you sort by units, a SKU
+        whose stock changes between two pages can be skipped or repeated."""
         return cast(
             "types.StockPage",
             await self._send(
@@ -4165,6 +4208,7 @@ class AsyncOperations(AsyncTransport):
                         "short": short,
                         "q": q,
                         "code": code,
+                        "sku": sku,
                         "location": location,
                         "sort": sort,
                         "limit": limit,
@@ -4183,6 +4227,7 @@ class AsyncOperations(AsyncTransport):
         short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
+        sku: list[str] | Set[str] | None = None,
         location: str | None = None,
         sort: Literal["sku", "name", "available", "-available"] | None = None,
         limit: int | None = None,
@@ -4192,7 +4237,17 @@ class AsyncOperations(AsyncTransport):
         """Iterate over the items of all pages of `list_stock`."""
         while True:
             page = await self.list_stock(
-                state=state, status=status, short=short, q=q, code=code, location=location, sort=sort, limit=limit, cursor=cursor, **options
+                state=state,
+                status=status,
+                short=short,
+                q=q,
+                code=code,
+                sku=sku,
+                location=location,
+                sort=sort,
+                limit=limit,
+                cursor=cursor,
+                **options,
             )
             for item in page["items"]:
                 yield item

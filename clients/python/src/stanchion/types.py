@@ -2650,6 +2650,56 @@ class ReservationInput(TypedDict):
     """
 
 
+class ReservationMovement(TypedDict):
+    """
+    A change of a SKU's units that a reservation has caused.
+    """
+
+    sku: str
+    """
+    The SKU that the line or the component has now.
+    """
+    kind: MovementKind
+    """
+    The kind of the movement.
+    """
+    location: NotRequired[str | None]
+    """
+    Code of the location whose units changed; `null` for backordered units.
+    """
+    quantity: int
+    """
+    The number of units. It is negative if a shipment was taken back, or if units were `amended` or `reallocated` away.
+    """
+    author_name: NotRequired[str | None]
+    """
+    Name of the person or program that caused it; `null` for reserving, amending, confirming and expiry.
+    """
+    at: str
+    """
+    Time of the movement, by the database's clock. The movements of one request have the same time.
+    """
+    occurred_at: NotRequired[str | None]
+    """
+    Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+    """
+
+
+class ReservationMovements(TypedDict):
+    """
+    The movements of a reservation.
+    """
+
+    items: list[ReservationMovement]
+    """
+    The movements, oldest first.
+    """
+    complete: bool
+    """
+    `false` if the search has reached its bounds, so that movements may be missing.
+    """
+
+
 ReservationPatchLines: TypeAlias = list[Line]
 
 

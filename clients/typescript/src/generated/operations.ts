@@ -1219,7 +1219,7 @@ export class Operations extends Transport {
         path: `/v1/reservations`,
         retry: "safe",
         returns: "json",
-        options: ["sku", "location", "reference", "state", "short", "imported", "limit", "cursor"],
+        options: ["sku", "location", "reference", "state", "short", "imported", "paid", "limit", "cursor"],
       },
       options,
     );
@@ -1333,6 +1333,17 @@ export class Operations extends Transport {
       },
       options,
     );
+  }
+
+  /**
+   * List a reservation's stock movements (`GET /v1/reservations/{id}/movements`).
+   *
+   * Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked variants and returns that were not
+   * restocked have no movements. Those of a line that was removed, and those older than `stock.retention_days`, are left out. The
+   * search examines up to 100,000 movements of the reservation's SKUs, starting at its creation, and returns up to 2,000.
+   */
+  listReservationMovements(id: string, options?: RequestOptions): Promise<schema.ReservationMovements> {
+    return this.send({ method: "GET", path: `/v1/reservations/${segment(id)}/movements`, retry: "safe", returns: "json" }, options);
   }
 
   /**
@@ -1572,8 +1583,8 @@ export class Operations extends Transport {
    * List stock levels (`GET /v1/stock`).
    *
    * A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
-   * `catalog:write` see only variants that are for sale. If you sort by units, a SKU whose stock changes between two pages can be
-   * skipped or repeated.
+   * `catalog:write` find only variants that are for sale, unless they name them with `sku`. If you sort by units, a SKU whose stock
+   * changes between two pages can be skipped or repeated.
    */
   listStock(options?: RequestOptions & Query<"list_stock">): Promise<schema.StockPage> {
     return this.send(
@@ -1582,7 +1593,7 @@ export class Operations extends Transport {
         path: `/v1/stock`,
         retry: "safe",
         returns: "json",
-        options: ["state", "status", "short", "q", "code", "location", "sort", "limit", "cursor"],
+        options: ["state", "status", "short", "q", "code", "sku", "location", "sort", "limit", "cursor"],
       },
       options,
     );

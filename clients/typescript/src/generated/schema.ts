@@ -1742,6 +1742,28 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/reservations/{id}/movements": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List a reservation's stock movements
+         * @description Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked variants and returns that were not restocked
+         *     have no movements. Those of a line that was removed, and those older than `stock.retention_days`, are left out. The search examines up to
+         *     100,000 movements of the reservation's SKUs, starting at its creation, and returns up to 2,000.
+         */
+        get: operations["list_reservation_movements"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/reservations/{id}/release": {
         parameters: {
             query?: never;
@@ -2019,8 +2041,8 @@ export interface paths {
         /**
          * List stock levels
          * @description A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
-         *     `catalog:write` see only variants that are for sale. If you sort by units, a SKU whose stock changes between two pages can be skipped or
-         *     repeated.
+         *     `catalog:write` find only variants that are for sale, unless they name them with `sku`. If you sort by units, a SKU whose stock changes
+         *     between two pages can be skipped or repeated.
          */
         get: operations["list_stock"];
         put?: never;
@@ -6455,6 +6477,39 @@ export interface components {
             /** @description Whether the cart may take the safety stock. Set it for a sale that has already happened, such as at a till or on a marketplace. */
             use_safety_stock?: boolean;
         };
+        /** @description A change of a SKU's units that a reservation has caused. */
+        ReservationMovement: {
+            /** @description The SKU that the line or the component has now. */
+            sku: string;
+            /** @description The kind of the movement. */
+            kind: components["schemas"]["MovementKind"];
+            /** @description Code of the location whose units changed; `null` for backordered units. */
+            location?: string | null;
+            /**
+             * Format: int64
+             * @description The number of units. It is negative if a shipment was taken back, or if units were `amended` or `reallocated` away.
+             */
+            quantity: number;
+            /** @description Name of the person or program that caused it; `null` for reserving, amending, confirming and expiry. */
+            author_name?: string | null;
+            /**
+             * Format: date-time
+             * @description Time of the movement, by the database's clock. The movements of one request have the same time.
+             */
+            at: string;
+            /**
+             * Format: date-time
+             * @description Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+             */
+            occurred_at?: string | null;
+        };
+        /** @description The movements of a reservation. */
+        ReservationMovements: {
+            /** @description The movements, oldest first. */
+            items: components["schemas"]["ReservationMovement"][];
+            /** @description `false` if the search has reached its bounds, so that movements may be missing. */
+            complete: boolean;
+        };
         /** @description Page of reservations. */
         ReservationPage: {
             /**
@@ -8535,6 +8590,8 @@ export type RenditionFile = components['schemas']['RenditionFile'];
 export type RequestCount = components['schemas']['RequestCount'];
 export type Reservation = components['schemas']['Reservation'];
 export type ReservationInput = components['schemas']['ReservationInput'];
+export type ReservationMovement = components['schemas']['ReservationMovement'];
+export type ReservationMovements = components['schemas']['ReservationMovements'];
 export type ReservationPage = components['schemas']['ReservationPage'];
 export type ReservationPatch = components['schemas']['ReservationPatch'];
 export type ReservationPatchLines = components['schemas']['ReservationPatchLines'];
@@ -20088,6 +20145,8 @@ export interface operations {
                 short?: boolean;
                 /** @description `true` for only those that stand for the unshipped orders of another shop system */
                 imported?: boolean;
+                /** @description `true` for only orders: reservations that were confirmed, even if they have been shipped or canceled since */
+                paid?: boolean;
                 /** @description Maximum number of reservations; default 50 */
                 limit?: number;
                 /** @description `next_cursor` of the previous page */
@@ -21024,6 +21083,110 @@ export interface operations {
             };
             /** @description Validation failed (`validation`); Quantity exceeds the reservation (`more-than-reserved`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`) */
             422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_reservation_movements: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Id of the reservation */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The movements */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReservationMovements"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -23163,6 +23326,11 @@ export interface operations {
                 q?: string;
                 /** @description A whole SKU, or a barcode with or without leading zeros */
                 code?: string;
+                /**
+                 * @description Up to `limit` whole SKUs, instead of any other filter or order. The page has what `GET /v1/stock/{sku}` returns for each of them
+                 *     that belongs to a variant
+                 */
+                sku?: string[];
                 /**
                  * @description Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its units, without
                  *     backorders. At a location that is not sellable, all SKUs are sold out.
