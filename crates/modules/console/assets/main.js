@@ -29,6 +29,7 @@ import {
   page,
   toast,
 } from "./lib/ui.js";
+import { recountWaiting, waitingBadge } from "./lib/waiting.js";
 
 /**
  * @typedef {object} Screen
@@ -41,18 +42,30 @@ import {
 
 /** A screen is open to a caller with any of its scopes; one without scopes is public.
  * @type {Screen[]} */
-const SCREENS = [
+const SHOP = [
   {
     name: "overview",
     title: "Overview",
-    scopes: ["ops", "catalog:write", "stock:read"],
+    scopes: ["catalog:write", "stock:read"],
     load: () => import("./screens/overview.js"),
+  },
+  {
+    name: "orders",
+    title: "Orders",
+    scopes: ["stock:read"],
+    load: () => import("./screens/orders.js"),
   },
   {
     name: "catalog",
     title: "Catalog",
     scopes: [],
     load: () => import("./screens/catalog.js"),
+  },
+  {
+    name: "inventory",
+    title: "Inventory",
+    scopes: ["stock:read"],
+    load: () => import("./screens/inventory.js"),
   },
   {
     name: "categories",
@@ -74,16 +87,38 @@ const SCREENS = [
     load: () => import("./screens/search.js"),
   },
   {
-    name: "inventory",
-    title: "Inventory",
-    scopes: ["stock:read"],
-    load: () => import("./screens/inventory.js"),
-  },
-  {
     name: "activity",
     title: "Activity",
     scopes: ["catalog:write"],
     load: () => import("./screens/activity.js"),
+  },
+  {
+    name: "people",
+    title: "People",
+    scopes: ["ops"],
+    load: () => import("./screens/people.js"),
+  },
+  {
+    name: "settings",
+    title: "Settings",
+    scopes: ["ops", "catalog:write"],
+    load: () => import("./screens/settings.js"),
+  },
+];
+
+/** The screens for those who run the server. @type {Screen[]} */
+const SYSTEM = [
+  {
+    name: "health",
+    title: "Health",
+    scopes: ["ops"],
+    load: () => import("./screens/health.js"),
+  },
+  {
+    name: "incidents",
+    title: "Incidents",
+    scopes: ["ops"],
+    load: () => import("./screens/incidents.js"),
   },
   {
     name: "jobs",
@@ -103,25 +138,9 @@ const SCREENS = [
     scopes: ["limits:admin"],
     load: () => import("./screens/limits.js"),
   },
-  {
-    name: "incidents",
-    title: "Incidents",
-    scopes: ["ops"],
-    load: () => import("./screens/incidents.js"),
-  },
-  {
-    name: "people",
-    title: "People",
-    scopes: ["ops"],
-    load: () => import("./screens/people.js"),
-  },
-  {
-    name: "settings",
-    title: "Settings",
-    scopes: ["ops", "catalog:write"],
-    load: () => import("./screens/settings.js"),
-  },
 ];
+
+const SCREENS = [...SHOP, ...SYSTEM];
 
 const [sidebar, outlet, offline] = ["sidebar", "view", "offline"].map(
   (id) => /** @type {HTMLElement} */ (document.getElementById(id)),
@@ -139,6 +158,7 @@ let shownCaller;
 /** Ends the current view and shows the one in the address bar. */
 async function show() {
   takeSecretFromUrl();
+  followMovedView();
   if (needsReload && (await isReachable())) return location.reload();
   visit.abort();
   visit = new AbortController();
@@ -158,6 +178,7 @@ async function show() {
   clearTimeout(slow);
   if (view.signal.aborted || content === true) return;
   renderSidebar(view);
+  if (can("stock:read")) recountWaiting();
   fill(outlet, content);
   outlet.ariaBusy = null;
   document.title = `${outlet.querySelector("h1")?.textContent} · Stanchion`;
@@ -175,6 +196,28 @@ function takeSecretFromUrl() {
   history.replaceState(null, "", "#/");
 }
 
+/** The tabs of the orders for the states by which the inventory's reservations were filtered. @type {Record<string, string[]>} */
+const ORDER_TABS = {
+  confirmed: [],
+  held: ["carts"],
+  fulfilled: ["shipped"],
+  released: ["canceled"],
+};
+
+/** Keeps the bookmarks working that were made while the orders were part of the inventory. */
+function followMovedView() {
+  const { screen, path, query } = new View(visit.signal, show);
+  if (screen !== "inventory" || !["orders", "reservations"].includes(path[0]))
+    return;
+  const state = path[0] === "orders" ? "confirmed" : (query.get("state") ?? "");
+  const tab = Object.hasOwn(ORDER_TABS, state) ? ORDER_TABS[state] : ["all"];
+  const url = href(["orders", ...tab], {
+    q: query.get("reference") ?? query.get("sku"),
+    location: query.get("location"),
+  });
+  history.replaceState(null, "", url);
+}
+
 /** @param {View} view */
 async function render(view) {
   if (passwordToken && !view.screen)
@@ -184,8 +227,11 @@ async function render(view) {
     });
   await identify();
   view.signal.throwIfAborted();
-  if (!view.screen) {
-    view.screen = openScreens()[0].name;
+  const [first] = openScreens();
+  // An operator without access to the shop starts with the server's health, which used to be on the overview.
+  const home = can("ops") && first.name !== "overview" ? "health" : first.name;
+  if (!view.screen || (view.screen === "overview" && home === "health")) {
+    view.screen = home;
     view.setQuery({});
   }
   const screen = SCREENS.find(({ name }) => name === view.screen);
@@ -270,19 +316,35 @@ async function offerTranslations() {
   if (languages.length > 0) renderSidebar(current);
 }
 
+/** Creates a part of the menu, unless the caller can open none of its screens.
+ * @param {string} label @param {Screen[]} screens @param {View} view */
+function menuGroup(label, screens, view) {
+  const links = openScreens()
+    .filter((screen) => screens.includes(screen) && !screen.isUnused?.())
+    .map(({ name, title }) =>
+      h(
+        "a",
+        { href: href([name]), "aria-current": name === view.screen && "page" },
+        icon(name),
+        title,
+        name === "orders" && waitingBadge,
+      ),
+    );
+  return (
+    links.length > 0 &&
+    h(
+      "div",
+      { role: "group", "aria-label": label },
+      h("small", { "aria-hidden": "true" }, label),
+      links,
+    )
+  );
+}
+
 /** @param {View} view */
 function renderSidebar(view) {
   if (JSON.stringify(caller) !== shownCaller) offerTranslations();
   shownCaller = JSON.stringify(caller);
-  const screens = openScreens().filter(({ isUnused }) => !isUnused?.());
-  const links = screens.map(({ name, title }) =>
-    h(
-      "a",
-      { href: href([name]), "aria-current": name === view.screen && "page" },
-      icon(name),
-      title,
-    ),
-  );
   const exit = button("Sign out", leave, {
     kind: "quiet",
     icon: "exit",
@@ -317,7 +379,8 @@ function renderSidebar(view) {
     h(
       "nav",
       { "aria-label": "Screens" },
-      links,
+      menuGroup("Shop", SHOP, view),
+      menuGroup("System", SYSTEM, view),
       h("a", { href: "docs" }, icon("book"), "API reference"),
     ),
     h("div", { class: "row account" }, account),

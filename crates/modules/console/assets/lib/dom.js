@@ -77,7 +77,9 @@ export function shortcutLetter({
 
 /** Outlines on a grid of 16 by 16. */
 const ICONS = {
-  overview: "M1.5 8.5h3l2-5.5 3 10 2-4.5h3",
+  overview: "M2.5 7L8 2l5.5 5v6.5h-4v-4h-3v4h-4z",
+  orders: "M3 5h10l.5 9h-11zM5.5 7.5v-3a2.5 2.5 0 0 1 5 0v3",
+  health: "M1.5 8.5h3l2-5.5 3 10 2-4.5h3",
   catalog: "M2 2h7l5.5 5.5-7 7L2 9zM5.3 5.3h.1",
   inventory: "M8 1.5l6 3v7l-6 3-6-3v-7zM2 4.5l6 3 6-3M8 7.5v7",
   activity: "M14 8A6 6 0 1 1 2 8a6 6 0 0 1 12 0M8 4.5V8l2.5 1.5",
@@ -108,6 +110,9 @@ const ICONS = {
   play: "M4.5 2.5v11l9-5.5z",
   pause: "M5.5 3v10M10.5 3v10",
   retry: "M13.5 8a5.5 5.5 0 1 1-1.8-4.1L13.5 5.5M13.5 2v3.5H10",
+  barcode: "M2 3.5v9M5 3.5v9M7 3.5v9M10.5 3.5v9M14 3.5v9",
+  printer: "M4.5 5.5V2h7v3.5M4.5 11.5H2v-6h12v6h-2.5M4.5 9h7v5h-7z",
+  minus: "M3 8h10",
   plus: "M8 3v10M3 8h10",
   check: "M3 8.5l3.5 3.5L13 4.5",
   close: "M4 4l8 8M12 4l-8 8",

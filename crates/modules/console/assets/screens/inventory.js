@@ -1,5 +1,5 @@
-// Stock levels at `#/inventory`, one SKU at `#/inventory/stock/SKU`, and the sections `orders`, `short`, `reservations`, `locations`,
-// `delivery`, `count` and `transfer`.
+// Stock levels at `#/inventory`, one SKU at `#/inventory/stock/SKU`, and the sections `short`, `locations`, `delivery`, `count`
+// and `transfer`.
 import { api, can } from "../lib/api.js";
 import { href } from "../lib/router.js";
 import { linkButton, page, tabs } from "../lib/ui.js";
@@ -7,23 +7,18 @@ import { batchPage } from "./inventory/batch.js";
 import { levelList } from "./inventory/levels.js";
 import { locationList } from "./inventory/locations.js";
 import { OPERATIONS } from "./inventory/operations.js";
-import {
-  ordersToShip,
-  reservations,
-  shortages,
-} from "./inventory/reservations.js";
+import { shortages } from "./inventory/shortages.js";
 import { skuPage } from "./inventory/sku.js";
 
 const LEVELS = {
   "": "All stock",
+  in_stock: "In stock",
   low: "Low",
   backorder: "On backorder",
   sold_out: "Sold out",
 };
 const SECTIONS = {
-  orders: "To ship",
   short: "Short",
-  reservations: "Reservations",
   locations: "Locations",
 };
 
@@ -46,9 +41,7 @@ export async function render(view) {
   const element = page(
     header,
     navigation(view),
-    section === "orders" && ordersToShip(view, locations, updateLinks),
     section === "short" && shortages(view, locations),
-    section === "reservations" && reservations(view, locations),
     section === "locations" && locationList(view, locations),
     !section && levelList(view, locations, updateLinks),
   );
@@ -94,10 +87,7 @@ function navigation({ path: [section], query }) {
       ([name, label]) =>
         /** @type {const} */ ([
           label,
-          href(
-            ["inventory", name],
-            name === "orders" ? { location: filters.location } : {},
-          ),
+          href(["inventory", name]),
           name === section,
         ]),
     ),

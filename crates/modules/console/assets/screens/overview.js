@@ -1,14 +1,24 @@
-// The first screen: what a merchant must act on, and then the health of the server.
+// The first screen: what needs doing today.
 import { can } from "../lib/api.js";
-import { page } from "../lib/ui.js";
-import { attention } from "./overview/attention.js";
-import { health } from "./overview/health.js";
+import { page, region } from "../lib/ui.js";
+import { productCards } from "./overview/attention.js";
+import { failures } from "./overview/failures.js";
+import { ordersToday } from "./overview/orders.js";
+import { firstSteps, isShopEmpty } from "./overview/start.js";
 
-/** @param {View} view */
-export async function render(view) {
+/** Each part loads by itself, so that one failure does not hide the others. @param {View} view */
+export function render(view) {
+  const today = new Date().toLocaleDateString(undefined, { dateStyle: "full" });
   return page(
-    { title: "Overview" },
-    attention(view),
-    can("ops") && (await health(view)),
+    { title: "Overview", subtitle: today },
+    failures(view),
+    region(view, {
+      // If the result is unknown, each card reports its own failure.
+      load: (signal) => isShopEmpty(signal).catch(() => false),
+      render: (isEmpty) =>
+        isEmpty
+          ? firstSteps(view)
+          : [can("stock:read") && ordersToday(view), productCards(view)],
+    }),
   );
 }

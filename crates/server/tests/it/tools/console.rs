@@ -120,7 +120,7 @@ macro_rules! journeys {
 
 journeys! {
     the_overview_starts_with_what_a_merchant_must_act_on: on_empty_server("attention"),
-    the_overview_shows_traffic_and_starts_drills: on_demo("overview"),
+    the_health_screen_shows_traffic_and_starts_drills: on_demo("health"),
     products_are_imported_found_illustrated_and_archived: on_empty_server("catalog"),
     an_edit_conflict_shows_both_versions_and_loses_no_input: on_empty_server("conflict"),
     a_shirt_with_six_variants_is_created_renamed_and_archived: on_empty_server("shirt"),
@@ -155,6 +155,8 @@ journeys! {
     a_missed_search_is_fixed_with_a_synonym: on_empty_server("synonyms"),
     an_image_in_another_format_is_converted: on_empty_server("conversion"),
     stock_is_adjusted_and_orders_are_shipped_and_returned_once: on_empty_server("inventory"),
+    slow_a_morning_in_the_warehouse_is_spent_on_a_phone: on_empty_server("morning"),
+    slow_orders_are_found_and_tell_their_history: on_empty_server("orderHistory"),
     what_runs_out_is_found_by_name: on_empty_server("runningOut"),
     a_delivery_is_scanned_and_received_once: on_empty_server("delivery"),
     a_count_on_a_phone_undoes_no_shipment: on_empty_server("count"),

@@ -1,4 +1,4 @@
-// The words for an incident that the overview, the list and the report share.
+// The words for an incident that the server's health, the list and the report share.
 import { words } from "../../lib/format.js";
 import { notice, stateBadge } from "../../lib/ui.js";
 

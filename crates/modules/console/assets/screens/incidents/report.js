@@ -13,7 +13,7 @@ import {
   region,
   table,
 } from "../../lib/ui.js";
-import { isStoryOf, story } from "../overview/story.js";
+import { isStoryOf, story } from "../health/story.js";
 import { causeOf, confidenceOf, isUnresolved, statusBadge } from "./finding.js";
 import { findMitigation, suggestionCard } from "./mitigation.js";
 

@@ -26,6 +26,7 @@ import {
   occurredField,
   titleOf,
 } from "./parts.js";
+import { catchScans } from "./scanner.js";
 
 /** @typedef {import("./operations.js").Entry} Entry */
 
@@ -197,25 +198,6 @@ export function batchPage(view, operation, locations) {
   // The frame focuses the view after it has been rendered.
   setTimeout(lines.finder.focus);
   return page(header, element);
-}
-
-/** Sends typing to the scanner's field if no other text field has the focus. @param {View} view @param {() => void} focus */
-function catchScans(view, focus) {
-  /** @param {KeyboardEvent} event */
-  function onKey({ key, target, ctrlKey, metaKey, altKey }) {
-    const isText =
-      (target instanceof HTMLSelectElement ? /^\d$/ : /^\S$/).test(key) &&
-      !ctrlKey &&
-      !metaKey &&
-      !altKey;
-    if (
-      isText &&
-      !(target instanceof HTMLInputElement) &&
-      !document.querySelector("dialog")
-    )
-      focus();
-  }
-  document.addEventListener("keydown", onKey, { signal: view.signal });
 }
 
 /** @param {import("./operations.js").Operation} operation @param {Entry[]} saved @param {Schemas["Location"][]} locations */

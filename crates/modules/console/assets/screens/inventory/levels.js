@@ -33,7 +33,8 @@ const SORTS = {
 };
 /** @type {Record<string, string>} */
 const NOTHING = {
-  low: "Nothing is running low",
+  in_stock: "Nothing is in stock",
+  low: "No variant has reached its threshold",
   backorder: "Nothing is on backorder",
   sold_out: "Nothing is sold out",
 };

@@ -2,8 +2,9 @@
 import { api } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { words } from "../../lib/format.js";
+import { href } from "../../lib/router.js";
 import { badge, empty, paged, table, time } from "../../lib/ui.js";
-import { change, nameOf, REFRESH_MS, shortId } from "./parts.js";
+import { change, nameOf, REFRESH_MS } from "./parts.js";
 
 /** The kinds whose names in the API would not be clear to a merchant. @type {Record<string, string>} */
 const KINDS = {
@@ -21,6 +22,10 @@ const kindOf = ({ kind, confirmed_delta }) =>
   kind === "fulfilled" && confirmed_delta > 0
     ? "Shipment undone"
     : (KINDS[kind] ?? words(kind));
+
+/** Shows the end of a UUIDv7, because its start is the time. @param {string} id */
+const reservationLink = (id) =>
+  h("a", { href: href(["orders", id]) }, `Reservation …${id.slice(-8)}`);
 
 /** Explains why the units on hand have not changed as reported. @param {Schemas["Movement"]} movement */
 function unappliedNote({
@@ -64,10 +69,8 @@ export function movementList(view, sku, locations) {
       title: "Reason",
       kind: "wide",
       cell: ({ reason, reservation_id: id, sku: name, ...movement }) => [
-        reason ?? (id ? ["Reservation ", shortId(id)] : "–"),
-        reason &&
-          id &&
-          h("div", { class: "muted" }, "Reservation ", shortId(id)),
+        reason ?? (id ? reservationLink(id) : "–"),
+        reason && id && h("div", {}, reservationLink(id)),
         unappliedNote(movement),
         name !== sku && h("div", { class: "muted" }, `Former SKU ${name}`),
       ],

@@ -8,7 +8,6 @@ import { framed } from "../../lib/thumbnail.js";
 import { badge, button, stateBadge } from "../../lib/ui.js";
 
 export const PAGE_SIZE = 25;
-/** Lists of reservations with a filter do not refresh by themselves, because each of their pages is a scan. */
 export const REFRESH_MS = 5000;
 
 /** Looks up an exact SKU. Lists hide drafts from warehouse staff, but goods often arrive before their product is published.
@@ -36,17 +35,19 @@ export const rowAction = (label, action) =>
 export const skuLink = (sku, text = sku) =>
   h("a", { href: href(["inventory", "stock", sku]) }, text);
 
-/** Returns "Blue / M". @param {Schemas["Stock"]} stock */
+/** @typedef {Pick<Schemas["Stock"], "sku" | "product" | "options" | "enabled" | "thumbnail_url">} Named */
+
+/** Returns "Blue / M". @param {Named} stock */
 const optionsOf = ({ options }) => Object.values(options ?? {}).join(" / ");
 
-/** Returns a name such as "Shirt, Blue / M". @param {Schemas["Stock"]} stock */
+/** Returns a name such as "Shirt, Blue / M". @param {Named} stock */
 export const titleOf = (stock) =>
   [stock.product?.name ?? stock.sku, optionsOf(stock)]
     .filter(Boolean)
     .join(", ");
 
-/** Shows the thumbnail, the name, the options and the SKU. @param {Schemas["Stock"]} stock @param {{ link?: boolean }} [options] */
-export function item(stock, { link } = {}) {
+/** Shows the thumbnail, the name, the options and the SKU. @param {Named} stock @param {{ link?: boolean, note?: string }} [options] */
+export function item(stock, { link, note } = {}) {
   const { sku, product, enabled, thumbnail_url } = stock;
   const { name = sku, status = "active" } = product ?? {};
   const options = optionsOf(stock);
@@ -68,6 +69,7 @@ export function item(stock, { link } = {}) {
         status === "active"
           ? enabled === false && badge("Not for sale")
           : badge(words(status)),
+        note && [" ", h("span", {}, note)],
       ),
     ),
   );
@@ -157,9 +159,6 @@ export function occurredAt({ occurred_at }) {
   throw new Problem(422, { errors: [{ pointer: "/occurred_at", message }] });
 }
 
-/** Shows the end of a UUIDv7, because its start is the time. @param {string} id */
-export const shortId = (id) => h("code", { title: id }, `…${id.slice(-8)}`);
-
 /** @param {number} delta */
 export const change = (delta) =>
   h(
@@ -168,42 +167,3 @@ export const change = (delta) =>
     delta > 0 && "+",
     delta ? number(delta) : "–",
   );
-
-/** Shows a line of a reservation, its progress, and where its units come from unless all are at `default`.
- * @param {Schemas["HeldLine"]} line @returns {HTMLElement} */
-export function heldLine({
-  sku,
-  quantity,
-  counted,
-  backordered,
-  fulfilled,
-  returned,
-  allocations,
-  components,
-}) {
-  const isPlain = allocations.every(({ location }) => location === "default");
-  const notes = [
-    ...(isPlain
-      ? []
-      : allocations.map((it) => `${number(it.quantity)} from ${it.location}`)),
-    backordered > 0 && `${number(backordered)} backordered`,
-    fulfilled > 0 && `${number(fulfilled)} shipped`,
-    returned > 0 && `${number(returned)} returned`,
-    !counted && "not counted",
-  ].filter(Boolean);
-  const parts =
-    components &&
-    h(
-      "ul",
-      { class: "muted stock-components" },
-      components.map((part) => h("li", {}, heldLine(part))),
-    );
-  return h(
-    "div",
-    {},
-    `${number(quantity)} × `,
-    skuLink(sku),
-    notes.length > 0 && ` (${notes.join(", ")})`,
-    parts,
-  );
-}

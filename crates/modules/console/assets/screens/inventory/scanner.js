@@ -12,8 +12,8 @@ const CHOICES = 8;
 
 /** @param {View} view
  * @param {(stock: Schemas["Stock"]) => string | false} onFound Returns the reason if the product cannot be used.
- * @param {() => void} onChange */
-export function scanner(view, onFound, onChange) {
+ * @param {() => void} onChange @param {string} [label] */
+export function scanner(view, onFound, onChange, label = "Add a product") {
   const control = input("", {
     type: "search",
     placeholder: "Scan, or type a name or SKU",
@@ -181,7 +181,7 @@ export function scanner(view, onFound, onChange) {
     });
   }
 
-  const labeled = field("Add a product", control);
+  const labeled = field(label, control);
   const box = h("div", { class: "search" }, icon("search"));
   control.replaceWith(box);
   box.append(control);
@@ -194,4 +194,23 @@ export function scanner(view, onFound, onChange) {
     isWaiting: () => waiting > 0,
     hasMisses: () => misses.hasChildNodes(),
   };
+}
+
+/** Sends typing to the scanner's field if no other text field has the focus. @param {View} view @param {() => void} focus */
+export function catchScans(view, focus) {
+  /** @param {KeyboardEvent} event */
+  function onKey({ key, target, ctrlKey, metaKey, altKey }) {
+    const isText =
+      (target instanceof HTMLSelectElement ? /^\d$/ : /^\S$/).test(key) &&
+      !ctrlKey &&
+      !metaKey &&
+      !altKey;
+    if (
+      isText &&
+      !(target instanceof HTMLInputElement) &&
+      !document.querySelector("dialog")
+    )
+      focus();
+  }
+  document.addEventListener("keydown", onKey, { signal: view.signal });
 }

@@ -14,6 +14,7 @@ import {
   stat,
   table,
 } from "../../lib/ui.js";
+import { orderList, withFilters } from "../orders/list.js";
 import { componentCard, editBundle, readComponents } from "./bundle.js";
 import { adjust, editSettings } from "./dialogs.js";
 import { movementList } from "./movements.js";
@@ -24,7 +25,6 @@ import {
   titleOf,
   unitsAt,
 } from "./parts.js";
-import { reservationList } from "./reservations.js";
 
 /** @param {View} view @param {string} sku @param {Schemas["Location"][]} locations */
 export async function skuPage(view, sku, locations) {
@@ -72,9 +72,9 @@ export async function skuPage(view, sku, locations) {
   ];
   /** @param {string} state @param {string} title What an empty list says. */
   const reservations = (state, title) =>
-    reservationList(view, locations, {
-      filters: () => ({ sku, state, limit: 10 }),
-      nothing: { title },
+    orderList(view, locations, {
+      load: withFilters({ sku, state, limit: 10 }),
+      nothing: () => ({ title }),
       onChange: refresh,
     });
   return page(

@@ -1,55 +1,72 @@
-// Products that are sold out, running low or without an image, and background work that has failed.
+// Products that are sold out, running low or without an image.
 import { api, can } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { number, plural } from "../../lib/format.js";
+import { number } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import { framed } from "../../lib/thumbnail.js";
-import { badge, card, empty, notice, region } from "../../lib/ui.js";
-import { firstSteps, isShopEmpty } from "./start.js";
+import { badge, card, empty, region } from "../../lib/ui.js";
 
 /** Number of products in each card. */
 const SHOWN = 3;
+/** A variant without a threshold is running low at this number of units. */
+const FEW_UNITS = 3;
 
-/**
- * Each part loads by itself, so that one failure does not hide the others. None polls, because the lists read the whole inventory.
- * @param {View} view
- */
-export function attention(view) {
-  return [
-    (can("catalog:write") || can("stock:read")) &&
-      region(view, {
-        // If the result is unknown, each card reports its own failure.
-        load: (signal) => isShopEmpty(signal).catch(() => false),
-        render: (isEmpty) => (isEmpty ? firstSteps(view) : productCards(view)),
-      }),
-    region(view, { load: loadFailures, render: failures }),
-  ];
-}
-
-/** @param {View} view */
-function productCards(view) {
+/** No card polls, because the lists read the whole inventory. @param {View} view */
+export function productCards(view) {
   const cards = [
-    can("stock:read") &&
-      stockCard(view, "sold_out", "Sold out", "Nothing is sold out"),
-    can("stock:read") &&
-      stockCard(view, "low", "Running low", "Nothing is running low"),
+    can("stock:read") && [soldOutCard(view), lowCard(view)],
     can("catalog:write") && imageCard(view),
   ];
   return h("div", { class: "columns attention" }, cards);
 }
 
-/** @param {View} view @param {"sold_out" | "low"} state @param {string} title @param {string} allClear */
-function stockCard(view, state, title, allClear) {
-  const query = { state, status: "active", sort: "available" };
+/** Reads the variants for sale that have the fewest units. @param {string} state @param {AbortSignal} signal */
+async function scarcest(state, signal) {
+  const query = { state, status: "active", sort: "available", limit: SHOWN };
+  return (await api.get("/v1/stock", { query, signal })).items;
+}
+
+/** @param {View} view */
+function soldOutCard(view) {
   const content = region(view, {
-    load: (signal) =>
-      api.get("/v1/stock", { query: { ...query, limit: SHOWN }, signal }),
-    render: ({ items }) => list(items.map(stockItem), allClear),
+    load: (signal) => scarcest("sold_out", signal),
+    render: (items) => list(items.map(stockItem), "Nothing is sold out"),
   });
-  return card(
-    { title, actions: seeAll(title, href(["inventory"], { state })) },
-    content,
-  );
+  const all = seeAll("Sold out", href(["inventory"], { state: "sold_out" }));
+  return card({ title: "Sold out", actions: all }, content);
+}
+
+/** A new shop has no threshold, and so nothing is `low`. The card therefore also looks for the last units of variants that are in stock.
+ * @param {View} view */
+function lowCard(view) {
+  const all = seeAll("Running low", href(["inventory"], { state: "low" }));
+  /** @param {AbortSignal} signal */
+  async function load(signal) {
+    const low = await scarcest("low", signal);
+    const inStock =
+      low.length < SHOWN ? await scarcest("in_stock", signal) : [];
+    const few = inStock.filter(
+      ({ available, low_stock, track_stock, components }) =>
+        (track_stock || components) &&
+        low_stock === 0 &&
+        available > 0 &&
+        available <= FEW_UNITS,
+    );
+    return { low, few };
+  }
+  const content = region(view, {
+    load,
+    render({ low, few }) {
+      if (low.length === 0 && few.length > 0)
+        all.href = href(["inventory"], {
+          state: "in_stock",
+          sort: "available",
+        });
+      const items = [...low, ...few].slice(0, SHOWN);
+      return list(items.map(stockItem), "Nothing is running low");
+    },
+  });
+  return card({ title: "Running low", actions: all }, content);
 }
 
 /** @param {Schemas["Stock"]} stock */
@@ -110,44 +127,3 @@ const list = (items, allClear) =>
   items.length > 0
     ? h("ul", { class: "list" }, items)
     : empty({ icon: "check", title: allClear });
-
-/** @param {AbortSignal} signal */
-async function loadFailures(signal) {
-  const [queues, webhooks] = await Promise.all([
-    can("jobs:admin") ? api.get("/v1/queues", { signal }) : undefined,
-    can("webhooks:admin") ? api.get("/v1/webhooks", { signal }) : undefined,
-  ]);
-  return {
-    deadLetters: queues?.items.reduce((sum, { dead }) => sum + dead, 0) ?? 0,
-    failing:
-      webhooks?.items.filter(
-        ({ gone, connection, failed_events }) =>
-          gone || connection === "failing" || failed_events > 0,
-      ).length ?? 0,
-  };
-}
-
-/** @param {Awaited<ReturnType<typeof loadFailures>>} counts */
-function failures({ deadLetters, failing }) {
-  /** @param {string} text @param {string} action @param {string[]} path */
-  const warning = (text, action, path) =>
-    notice(
-      "warn",
-      h("p", {}, `${text} `, h("a", { href: href(path) }, action)),
-    );
-  const warnings = [
-    failing > 0 &&
-      warning(
-        `Events cannot be delivered to ${plural(failing, "receiver")}.`,
-        "Check the webhooks",
-        ["webhooks"],
-      ),
-    deadLetters > 0 &&
-      warning(
-        `${plural(deadLetters, "background job")} failed for good.`,
-        "Retry or discard",
-        ["jobs", "dead"],
-      ),
-  ];
-  return warnings.some(Boolean) && h("div", { class: "columns" }, warnings);
-}

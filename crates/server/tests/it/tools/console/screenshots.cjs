@@ -25,6 +25,7 @@ async function capture(page, name, viewport) {
 
 async function tour(user) {
   const { page } = user;
+  await user.link("Health").click();
   await user.press("Start the tour");
   await user.reach("You mitigate");
   // A person reads the finding first, which also keeps the marks in the charts apart.
@@ -32,7 +33,7 @@ async function tour(user) {
   await user.press("Apply the mitigation");
   await user.confirm("Apply");
   await page.waitForTimeout(20_000);
-  await capture(page, "console-overview.png", { width: 1360, height: 1180 });
+  await capture(page, "console-health.png", { width: 1360, height: 900 });
 
   await page.getByText("The latency is normal").waitFor({ timeout: 180_000 });
   const report = await user.link("Open the report").getAttribute("href");
@@ -55,6 +56,13 @@ async function catalog(user) {
     await page.getByRole("row").nth(row).getByRole("checkbox").check();
   await user.press("All variants");
   await capture(page, "console-table.png", { width: 1360, height: 800 });
+}
+
+async function orders(user) {
+  await user.open("orders");
+  await user.page.getByLabel("Select order-1001").check();
+  await user.page.getByLabel("Select order-1002").check();
+  await capture(user.page, "console-orders.png", { width: 1360, height: 880 });
 }
 
 async function product(user) {
@@ -138,7 +146,7 @@ async function translations(user) {
 }
 
 /** The market and the language come last, because they add controls to the other screens. */
-const SCENES = { tour, catalog, product, market, translations };
+const SCENES = { tour, catalog, orders, product, market, translations };
 
 async function takeAll(user) {
   const names = process.argv.slice(3);

@@ -61,6 +61,22 @@ exports.keys = async (user) => {
   assert.equal(page.url(), `${user.base}/#/overview`);
   await page.goBack();
   assert.equal(page.url(), "about:blank");
+
+  // An operator's bookmark of the overview leads to the charts that it used to have.
+  const operator = await user.api("POST", "/v1/keys", {
+    name: "operator",
+    scopes: ["ops"],
+  });
+  await user.signIn(operator.key);
+  await user.open("overview");
+  await page.waitForURL("**/#/health");
+  assert.deepEqual(
+    await page
+      .getByRole("group", { name: "System" })
+      .getByRole("link")
+      .allTextContents(),
+    ["Health", "Incidents", "Webhooks"],
+  );
 };
 
 exports.outage = async (user) => {

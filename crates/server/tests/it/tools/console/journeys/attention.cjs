@@ -31,11 +31,24 @@ exports.attention = async (user) => {
 
   const lamp = await create("LAMP", "Desk lamp");
   await create("MUG", HOSTILE);
-  await user.api("PATCH", "/v1/stock/LAMP", { low_stock: 5 });
   await user.api("POST", "/v1/stock/LAMP/adjustments", {
     delta: 2,
     reason: "delivery",
   });
+  await create("DESK", "Oak desk");
+  await user.api("POST", "/v1/stock/DESK/adjustments", { delta: 40 });
+
+  // The last units are running low even before the shop has a threshold.
+  await user.order("LAMP", 1, "1001");
+  await user.signIn();
+  await user.sees("1 left", card("Running low"));
+  assert.doesNotMatch(await card("Running low").innerText(), /Oak desk/);
+  await user.sees("1 × Desk lamp", card("1 order to ship"));
+  await user.link("See all: Running low").click();
+  await user.sees("Desk lamp", page.locator("tbody tr").first());
+  await page.goto("about:blank");
+  await user.api("POST", "/v1/stock/LAMP/adjustments", { delta: 3 });
+  await user.api("PATCH", "/v1/stock/LAMP", { low_stock: 5 });
 
   const merchant = await user.api("POST", "/v1/keys", {
     name: "merchant",
@@ -43,13 +56,13 @@ exports.attention = async (user) => {
   });
   await user.signIn(merchant.key);
   await user.sees(HOSTILE, card("Sold out"));
-  await user.sees("2 left", card("Running low"));
+  await user.sees("4 left", card("Running low"));
   await user.sees("Desk lamp", card("No image"));
   await user.audit();
   await user.assertSmallDownload();
   assert.doesNotMatch(
     await page.locator("main").innerText(),
-    /Unfinished vase|Server health/,
+    /Unfinished vase|last five minutes/,
   );
 
   const upload = await fetch(`${user.base}/v1/products/${lamp.id}/images`, {

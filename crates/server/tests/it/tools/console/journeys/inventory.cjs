@@ -56,7 +56,7 @@ const onHand = async (user) =>
 const lists = (user, ...skus) =>
   user.page.waitForFunction(
     (expected) =>
-      [...document.querySelectorAll("td .stock-item .muted")]
+      [...document.querySelectorAll("td > .stock-item .muted")]
         .map((it) => it.textContent)
         .join() === expected,
     skus.join(),
@@ -90,7 +90,7 @@ exports.runningOut = async (user) => {
       await user.link("Sold out").click();
       await lists(user, "P-4");
       await user.link("Low").click();
-      await user.sees("Nothing is running low");
+      await user.sees("No variant has reached its threshold");
       await user.press("Set threshold");
       await user.confirm("Save", { "Stock is low at": 5 });
       await lists(user, "P-3", "P-1");
@@ -280,7 +280,7 @@ exports.locations = async (user) => {
   // The store sees only its own orders, and ships only its part of a split one.
   await user.order("P-1", 1, "Main only");
   const { id } = await user.order("P-3", 2, "Split");
-  await user.open("inventory/orders");
+  await user.open("orders");
   await user.row("Main only").waitFor();
   await page.getByLabel("Location").selectOption("koln");
   await user.row("Main only").waitFor({ state: "detached" });
@@ -309,7 +309,7 @@ exports.corrections = async (user) => {
   await user.signIn();
 
   // The customer pays while the merchant is giving up the cart.
-  await user.open("inventory/reservations");
+  await user.open(`orders/${cart.id}`);
   await user.press("Give up cart");
   await user.dialog.waitFor();
   await user.api("POST", `/v1/reservations/${cart.id}/confirm`, {});
@@ -330,12 +330,12 @@ exports.corrections = async (user) => {
   await assertUnits({ on_hand: 4, confirmed: 1 });
 
   // Nothing that happened before this count changes its result.
-  await user.link("Count").click();
+  await user.open("inventory/count");
   await isReady(user);
   await scan(user, "P-1", "P-1", "P-1");
   await user.press("Save count");
   await user.sees("Counted 3 units");
-  await user.open("inventory/reservations");
+  await user.open(`orders/${cart.id}`);
   await user.press("Ship");
   await when.fill("2199-01-01T00:00");
   await user.press("Ship", user.dialog);

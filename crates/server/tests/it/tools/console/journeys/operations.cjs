@@ -1,11 +1,13 @@
-// Journeys through the overview, jobs, rate limits and incidents.
+// Journeys through the server's health, jobs, rate limits and incidents.
 const assert = require("node:assert/strict");
 const { HOSTILE } = require("../user.cjs");
 
-exports.overview = async (user) => {
+exports.health = async (user) => {
   await user.signIn();
   await user.sees("1 background job failed for good");
   await user.assertSmallDownload();
+  assert.equal(await user.page.getByRole("figure").count(), 0);
+  await user.link("Health").click();
   await user.press("Start traffic");
   await user.sees("Traffic is running");
   await user.press("Start the tour");
@@ -37,6 +39,7 @@ exports.overview = async (user) => {
 
 exports.tour = async (user) => {
   await user.signIn();
+  await user.link("Health").click();
   await user.press("Start the tour");
   await user.reach("You mitigate");
   // On a busy machine the cause can be CPU load. The tests of the drills check the diagnosis.
@@ -48,7 +51,7 @@ exports.tour = async (user) => {
   await user.press("Apply the mitigation");
   await user.confirm("Apply");
   await user.reach("Recovery is verified");
-  await user.link("Overview").click();
+  await user.link("Health").click();
   await user.reach("Recovery is verified");
   await user.page
     .getByText("The latency is normal")
@@ -361,6 +364,7 @@ exports.incidents = async (user) => {
   await user.sees("Slow statement", user.row(HOSTILE));
   await user.audit();
   await user.link("Overview").click();
+  await user.link("Check its health").click();
   await user.sees("Onset of an incident");
   assert.equal(await user.button("Start the tour").count(), 0);
   await user.page.getByRole("link", { name: HOSTILE }).click();

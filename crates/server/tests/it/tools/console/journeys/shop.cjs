@@ -345,7 +345,7 @@ async function showLocationsAndBundles(user) {
   await user.link("Product TENT-1").click();
   // Only the row of the location: a movement also names it, followed by a random ID that can contain these digits.
   await user.row(/^Berlin store\D*0\s*5\s*0\s*5/).waitFor();
-  await user.sees("5 from berlin");
+  await user.sees("5 from Berlin store");
   await user.sees("2 backordered");
   await user.audit();
 }
@@ -375,7 +375,7 @@ async function shipAndReturn(user) {
   await user.confirm("Save", { Name: "Damaged" });
   await user.sees("Not sellable", user.row("Damaged"));
 
-  await user.link("To ship").click();
+  await user.open("orders");
   await user.sees("order-1", user.row("LAMP").first());
   await user.press("Ship", user.row("order-1"));
   await user.fill({ "Units to ship: LAMP": 2 });
@@ -385,16 +385,17 @@ async function shipAndReturn(user) {
   await user.sees("2 shipped", user.row("order-1"));
   assert.deepEqual(await lamps(user), [7, 7, 0]);
 
-  await user.press("Return", user.row("order-1"));
+  await user.link("order-1").click();
+  await user.press("Return");
   await user.fill({ "Units returned: LAMP": 1 });
   await user.dialog.getByLabel("Restock at").selectOption("damaged");
   await submitWithLostResponse(user, "**/returns", "Save return");
   await user.confirm("Save return");
-  await user.sees("1 returned", user.row("order-1"));
-  await user.press("Return", user.row("order-1"));
+  await user.sees("1 returned");
+  await user.press("Return");
   await user.dialog.getByLabel("Restock at").selectOption("Do not restock");
   await user.confirm("Save return", { "Units returned: LAMP": 1 });
-  await user.sees("2 returned", user.row("order-1"));
+  await user.sees("2 returned");
   assert.deepEqual(await lamps(user), [7, 7, 1]);
 }
 
@@ -404,6 +405,7 @@ async function resolveShortage(user) {
     to: "berlin",
     quantity: 5,
   });
+  await user.link("Inventory").click();
   await user.link("Short").click();
   await user.sees("5 short at Default");
   await user.sees("order-3", user.row("order-").first());
@@ -455,7 +457,7 @@ async function shipImportedOrders(user) {
   await user.press("Import now");
   await user.press("Done");
 
-  await user.open("inventory/orders");
+  await user.open("orders");
   await user.press("Ship all imported orders");
   await user.sees("5 units of 2 variants", user.dialog);
   await submitWithLostResponse(user, "**/fulfill", "Ship all");
@@ -499,7 +501,8 @@ exports.inventory = async (user) => {
   await user.confirm("Adjust", { "Units to add": 10, Reason: HOSTILE });
   await user.sees("Nothing is sold out");
 
-  await user.link("Reservations").click();
+  await user.link("Orders").click();
+  await user.link("Carts").click();
   await user.sees(/^in 1\d min/, user.row("TENT-1"));
   await user.press("Give up cart");
   await user.dialog.waitFor();
@@ -507,12 +510,14 @@ exports.inventory = async (user) => {
     lines: [{ sku: "TENT-1", quantity: 3 }],
   });
   await user.press("Give up cart", user.dialog);
-  await user.sees("The reservation has changed", user.dialog);
+  await user.sees("This order or cart has changed", user.dialog);
   await user.confirm("Cancel");
   await user.press("Give up cart");
   await user.confirm("Give up cart");
-  await user.sees("Expired", user.row("TENT-1"));
-  await user.link("TENT-1").click();
+  await user.sees("No open carts");
+  await user.open(`orders/${cart.id}`);
+  await user.sees("Expired", user.page.locator(".subtitle"));
+  await user.link("Product TENT-1").click();
   await user.sees("+10", user.row(HOSTILE));
   await user.audit();
   assert.equal((await user.api("GET", "/v1/stock/TENT-1")).available, 12);

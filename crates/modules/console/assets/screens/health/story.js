@@ -71,7 +71,7 @@ export function story(view) {
           kind: "quiet",
         }),
       incident &&
-        view.screen === "overview" &&
+        view.screen === "health" &&
         linkButton("Open the report", href(["incidents", incident.id])),
       (!progress || obstacle) &&
         act(progress ? "Start again" : "Start the tour", start, {
@@ -79,7 +79,7 @@ export function story(view) {
           icon: "play",
         }),
       mustApply &&
-        view.screen === "overview" &&
+        view.screen === "health" &&
         act("Apply the mitigation", () => applySuggestion(mustApply), {
           kind: "primary",
         }),

@@ -1,20 +1,20 @@
 // The last five minutes on this server, its dependencies and its open incidents.
-import { api, hasStatus } from "../../lib/api.js";
-import { chart, legend } from "../../lib/chart.js";
-import { h } from "../../lib/dom.js";
-import { words } from "../../lib/format.js";
-import { href } from "../../lib/router.js";
-import { badge, card, empty, notice, region, time } from "../../lib/ui.js";
+import { api, hasStatus } from "../lib/api.js";
+import { chart, legend } from "../lib/chart.js";
+import { h } from "../lib/dom.js";
+import { words } from "../lib/format.js";
+import { href } from "../lib/router.js";
+import { badge, card, empty, notice, page, region, time } from "../lib/ui.js";
 import {
   causeOf,
   incompleteNotice,
   isUnresolved,
   statusBadge,
-} from "../incidents/finding.js";
-import { drillControls } from "./drills.js";
-import { story } from "./story.js";
+} from "./incidents/finding.js";
+import { drillControls } from "./health/drills.js";
+import { story } from "./health/story.js";
 
-/** @import { Mark, Series } from "../../lib/chart.js" */
+/** @import { Mark, Series } from "../lib/chart.js" */
 
 const MIN_SECONDS = 120;
 /** @type {(Omit<Series, "points"> & { field: Exclude<keyof Schemas["Activity"], "at">, factor?: number })[]} */
@@ -47,26 +47,19 @@ const CHARTS = [
 ];
 
 /** @param {View} view */
-export async function health(view) {
+export async function render(view) {
   const drill = await api
     .get("/v1/drill", { signal: view.signal })
     .catch((error) => (hasStatus(error, 404) ? null : Promise.reject(error)));
-  const heading = h(
-    "div",
-    {},
-    h("h2", {}, "Server health"),
-    h("p", { class: "muted" }, "The last five minutes on this server"),
-  );
-  return [
-    h(
-      "div",
-      { class: "page-header section-header" },
-      heading,
-      h("div", { class: "row" }, drill && drillControls(view)),
-    ),
+  return page(
+    {
+      title: "Health",
+      subtitle: "The last five minutes on this server",
+      actions: drill && drillControls(view),
+    },
     drill && story(view),
     region(view, { load, render: dashboard, every: 2000 }),
-  ];
+  );
 }
 
 /** @param {AbortSignal} signal */

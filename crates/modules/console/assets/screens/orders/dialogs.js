@@ -7,41 +7,29 @@ import { integerIn, integerInput } from "../../lib/numbers.js";
 import { mapParallel } from "../../lib/parallel.js";
 import { toast } from "../../lib/ui.js";
 import {
-  heldLine,
+  item,
   locationNames,
   occurredAt,
   occurredField,
   sellable,
+} from "../inventory/parts.js";
+import {
+  lineList,
+  numberOf,
+  productOf,
+  returnable,
+  unshipped,
+  unshippedAt,
 } from "./parts.js";
 
-/** @typedef {Schemas["Reservation"]} Reservation */
-/** @typedef {Schemas["HeldLine"]} Line */
-/** @typedef {(shown: Reservation, locations: Schemas["Location"][], location?: string) => Promise<boolean>} Dialog
+/** @import { Line, Locations, Order } from "./parts.js" */
+/** @typedef {(shown: Order, locations: Locations, location?: string) => Promise<boolean>} Dialog
  *   `location` is the one whose orders the list shows. */
-
-/** @param {Line | Schemas["Allocation"]} units */
-const unshipped = ({ quantity, fulfilled }) => quantity - fulfilled;
-/** @param {Line} line */
-export const returnable = ({ fulfilled, returned }) => fulfilled - returned;
-
-/** Returns the part of a line that one location has to ship. Units that are not counted can ship from anywhere.
- * @param {Line} line @param {string} code @returns {number} */
-function unshippedAt(line, code) {
-  if (line.components) {
-    const bundles = line.components.map(
-      (part) => (unshippedAt(part, code) * line.quantity) / part.quantity,
-    );
-    return Math.floor(Math.min(...bundles));
-  }
-  if (!line.counted) return unshipped(line);
-  const allocation = line.allocations.find(({ location }) => location === code);
-  return allocation ? unshipped(allocation) : 0;
-}
 
 /**
  * Opens a dialog that changes the reservation as it is shown. If a response is lost and the user submits again, the idempotency key
  * repeats the first result. If the user has changed the form in between, `If-Match` rejects the second request.
- * @param {Reservation} shown
+ * @param {Order} shown
  * @param {{ title: string, action: string, done: string, danger?: boolean, dismiss?: string, messages?: Record<string, string>,
  *   send(values: Values, options: { path: { id: string }, ifMatch?: string, onceFor: object }): Promise<unknown> }} options
  *   `messages` replaces the usual text for some kinds of problems.
@@ -66,16 +54,16 @@ function stepDialog(shown, { done, messages, send, ...options }, ...content) {
   }
   return formDialog(
     { ...options, submit },
-    shown.reference && h("p", {}, h("strong", {}, shown.reference)),
+    h("p", {}, h("strong", {}, numberOf(shown))),
     content,
   );
 }
 
-/** @param {Problem} error */
-function reword(error) {
+/** Returns a merchant's words for a refusal, if it needs any. @param {Problem} error */
+export function reword(error) {
   const { sku, lines } = Object(error.details);
   if (hasStatus(error, 412) || error.kind === "reservation-settled")
-    return "The reservation has changed in the meantime. Close this dialog, and check it before you try again.";
+    return "This order or cart has changed in the meantime. Open it again, and check it before you retry.";
   if (error.kind === "insufficient-stock") {
     const each = lines.map(
       (
@@ -92,17 +80,19 @@ function reword(error) {
 }
 
 /** Creates a field for each line that has units left for a step.
- * @param {Reservation} order @param {(line: Line) => number} left @param {{ label: string, initial?: (line: Line) => number }} options */
+ * @param {Order} order @param {(line: Line) => number} left @param {{ label: string, initial?: (line: Line) => number }} options */
 function quantities(order, left, { label, initial }) {
   const lines = order.lines.filter((line) => left(line) > 0);
   const fields = lines.map((line, index) =>
-    field(
-      `${label}: ${line.sku}`,
+    h(
+      "div",
+      { class: "field order-quantity" },
+      item(productOf(line), { note: `Up to ${number(left(line))}` }),
       integerInput(`units-${index}`, {
         value: initial?.(line),
         placeholder: "0",
+        "aria-label": `${label}: ${line.sku}`,
       }),
-      heldLine(line),
     ),
   );
   /** @param {Values} values */
@@ -118,15 +108,22 @@ function quantities(order, left, { label, initial }) {
       throw new Problem(422, { detail: "Enter at least one unit." });
     return entered;
   }
-  return { fields, read };
+  return {
+    fields: h("fieldset", { class: "stack" }, h("legend", {}, label), fields),
+    read,
+  };
 }
 
-/** @type {Dialog} */
-export function ship(order, locations, location) {
+/** @param {Order} order @param {Locations} locations @param {string} [location] @param {(line: Line) => number} [initial] */
+export function ship(
+  order,
+  locations,
+  location,
+  initial = (line) => unshippedAt(line, location),
+) {
   const { fields, read } = quantities(order, unshipped, {
     label: "Units to ship",
-    initial: (line) =>
-      location ? unshippedAt(line, location) : unshipped(line),
+    initial,
   });
   const places = sellable(locations);
   return stepDialog(
@@ -213,7 +210,7 @@ export const move = (order, locations) =>
           body: { locations: [location] },
         }),
     },
-    h("div", {}, order.lines.map(heldLine)),
+    lineList(order.lines, locations),
     field(
       "Move to",
       select(
@@ -267,7 +264,7 @@ export function takeReturn(order, locations) {
 }
 
 /** Expires a cart. Unlike a release, this cannot cancel the order of a customer who has just paid. @type {Dialog} */
-export const giveUp = (cart) =>
+export const giveUp = (cart, locations) =>
   stepDialog(
     cart,
     {
@@ -291,11 +288,11 @@ export const giveUp = (cart) =>
       {},
       "These units become available again. If the customer pays after all, the order goes through as long as they are still in stock.",
     ),
-    h("div", {}, cart.lines.map(heldLine)),
+    lineList(cart.lines, locations),
   );
 
 /** Cancels the unshipped units of an order. @type {Dialog} */
-export const cancel = (order) =>
+export const cancel = (order, locations) =>
   stepDialog(
     order,
     {
@@ -312,12 +309,12 @@ export const cancel = (order) =>
       {},
       "The units that have not shipped become available again. This does not refund the payment, and cannot be undone.",
     ),
-    h("div", {}, order.lines.map(heldLine)),
+    lineList(order.lines, locations),
   );
 
 /** Ships the orders that an import has taken over from another shop system, as far as their units are on the shelf. @param {View} view */
 export async function shipImported({ signal }) {
-  /** @type {Reservation[]} */
+  /** @type {Order[]} */
   const orders = [];
   /** @type {string | null | undefined} */
   let cursor;
@@ -328,7 +325,7 @@ export async function shipImported({ signal }) {
     cursor = page.next_cursor;
   } while (cursor);
 
-  /** Returns whether the order is still open. @param {Reservation} order */
+  /** Returns whether the order is still open. @param {Order} order */
   async function shipOne(order) {
     try {
       const { state } = await api.post("/v1/reservations/{id}/fulfill", {
