@@ -11,6 +11,7 @@ mod schema;
 mod searcher;
 mod snapshot;
 mod terms;
+mod units;
 mod writer;
 
 pub use directory::Location;
@@ -22,4 +23,5 @@ pub use model::{
 pub use rules::{Condition, Rule};
 pub use snapshot::Snapshot;
 pub use terms::{Analyzer, Language, Synonyms, alphabetical_key};
+pub use units::Units;
 pub use writer::Writer;

@@ -9,6 +9,7 @@ use stanchion_kernel::Uuid;
 
 use crate::markets::{Market, OwnPrice};
 use crate::rules::Rule;
+use crate::units::Units;
 
 /// Largest number of attributes that a query filters by.
 pub const MAX_FILTERS: usize = 8;
@@ -106,6 +107,10 @@ pub enum Sort {
     Price,
     /// Highest price first.
     PriceDescending,
+    /// Fewest [`Query::units`] first, added up over all variants. Products whose units are not counted come last.
+    Stock,
+    /// Most units first. Products whose units are not counted come last here too.
+    StockDescending,
 }
 
 /// A search. One variant must meet all its filters.
@@ -116,6 +121,12 @@ pub struct Query {
     /// Whether every product that contains the words is a hit. Otherwise weak matches, such as those in a description, are only
     /// [`Results::similar`] if there are better ones.
     pub includes_weak_matches: bool,
+    /// Whether the products that are hits even without `includes_weak_matches` are left out.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub excludes_strong_matches: bool,
+    /// Status of the variants that shoppers see. If a category's rule adds a variant with another one, that is a weak match.
+    #[serde(skip)]
+    pub public_status: Option<String>,
     /// Statuses of the variants that the caller may see. Other variants have no effect on the results.
     pub statuses: Vec<String>,
     /// Accepted SKUs; empty for all.
@@ -158,6 +169,9 @@ pub struct Query {
     /// The products that [`Sort::Featured`] puts first.
     #[serde(skip)]
     pub featured: Featured,
+    /// The stock by which [`Sort::Stock`] orders.
+    #[serde(skip)]
+    pub units: Units,
     /// Up to [`MAX_FACETS`] names of attributes. `category` counts categories, and `*` adds the most common attributes of the matches.
     #[serde(skip)]
     pub facets: Vec<String>,

@@ -64,7 +64,11 @@ impl Snapshot {
 
     fn search_among(&self, query: &Query, visible: &Docs) -> Result<Results, SearchError> {
         let matches = Matches::find(self, query, visible)?;
-        let selection = self.select(query, visible, matches.docs.clone())?;
+        let mut docs = matches.docs.clone();
+        if query.excludes_strong_matches {
+            docs.difference_with(&self.strong_products(query, visible)?);
+        }
+        let selection = self.select(query, visible, docs)?;
         let total = self.count_products(&selection.docs);
         let starts_with_the_best = query.sort == Sort::Relevance && query.after.is_none();
         let wanted = query.offset + query.limit + 1;
@@ -74,7 +78,11 @@ impl Snapshot {
             .as_ref()
             .and_then(Option::as_ref)
             .unwrap_or(&selection.docs);
-        let mut page = self.page(query, candidates, |doc| matches.relevance(doc));
+        let mut page = match query.sort {
+            Sort::Stock => self.page_by_stock(query, candidates, i64::MAX),
+            Sort::StockDescending => self.page_by_stock(query, candidates, i64::MIN),
+            _ => self.page(query, candidates, |doc| matches.relevance(doc)),
+        };
         let has_more = page.len() > query.limit;
         page.truncate(query.limit);
         let next = page.last().filter(|_| has_more).map(|(key, _)| Cursor {
@@ -95,6 +103,24 @@ impl Snapshot {
             corrected: matches.plan.corrected,
             next,
         })
+    }
+
+    /// Finds all variants of the products that are hits without weak matches.
+    fn strong_products(&self, query: &Query, visible: &Docs) -> Result<Docs, SearchError> {
+        let strict = Query {
+            includes_weak_matches: false,
+            after: None,
+            ..query.clone()
+        };
+        let matches = Matches::find(self, &strict, visible)?;
+        let hits = self.select(&strict, visible, matches.docs)?.docs;
+        let mut variants = self.none();
+        for hit in self.docs(&hits) {
+            if !variants.contains(hit.number) {
+                variants.extend(hit.variants().map(|variant| variant.number));
+            }
+        }
+        Ok(variants)
     }
 
     /// Fills the remaining places of a first page with other products that match weakly or have only some of the words.
@@ -220,7 +246,13 @@ impl Snapshot {
             if !query.ignores_category_rules
                 && let Some(added) = self.added_by_rule(key)?
             {
-                docs.union_with(&added);
+                match &query.public_status {
+                    Some(status) if !query.includes_weak_matches => {
+                        let public = self.with_statuses(std::slice::from_ref(status));
+                        docs.union_with(&(&*added & &public));
+                    }
+                    _ => docs.union_with(&added),
+                }
             } else if assigned.is_disjoint(&visible) {
                 unmatched.insert(FilterValue::Category(key.clone()));
             }
@@ -275,14 +307,25 @@ impl Snapshot {
         Some(range)
     }
 
-    /// Returns the hits of the page and one more.
+    /// Like [`Snapshot::page`]. A product whose units are not counted is placed as if it had `uncounted`.
+    fn page_by_stock(
+        &self,
+        query: &Query,
+        docs: &Docs,
+        uncounted: i64,
+    ) -> Vec<(Key<&str>, Doc<'_>)> {
+        let units = query.units.by_product(self, docs);
+        self.page(query, docs, |doc| units[&doc.row.id].unwrap_or(uncounted))
+    }
+
+    /// Returns the hits of the page and one more. `rank` has the number for an order by relevance or by stock.
     fn page<'a>(
         &'a self,
         query: &Query,
         docs: &Docs,
-        relevance: impl Fn(Doc<'_>) -> i64,
+        rank: impl Fn(Doc<'_>) -> i64,
     ) -> Vec<(Key<&'a str>, Doc<'a>)> {
-        let is_ascending = matches!(query.sort, Sort::Name | Sort::Price);
+        let is_ascending = matches!(query.sort, Sort::Name | Sort::Price | Sort::Stock);
         let is_by_name = matches!(query.sort, Sort::Name | Sort::NameDescending);
         let order = |one: &Key<&str>, other: &Key<&str>| {
             // Comparing even empty names calls `memcmp`, which would take much of a listing's time.
@@ -302,7 +345,7 @@ impl Snapshot {
         let mut worst = None;
         let mut docs = self
             .docs(docs)
-            .map(|doc| (self.key(query, doc, &relevance), doc))
+            .map(|doc| (self.key(query, doc, &rank), doc))
             .peekable();
         while let Some(mut best) = docs.next() {
             let first = best.1.first();
@@ -332,15 +375,10 @@ impl Snapshot {
         page.split_off(query.offset.min(page.len()))
     }
 
-    fn key<'a>(
-        &self,
-        query: &Query,
-        doc: Doc<'a>,
-        relevance: impl Fn(Doc<'_>) -> i64,
-    ) -> Key<&'a str> {
+    fn key<'a>(&self, query: &Query, doc: Doc<'a>, rank: impl Fn(Doc<'_>) -> i64) -> Key<&'a str> {
         let row = doc.row;
         let (number, name) = match query.sort {
-            Sort::Relevance => (relevance(doc), ""),
+            Sort::Relevance | Sort::Stock | Sort::StockDescending => (rank(doc), ""),
             Sort::Featured => (query.featured.rank(row.id), ""),
             Sort::Newest => (0, ""),
             Sort::Popular => (self.popularity.get(&row.id).copied().unwrap_or(0), ""),
@@ -386,6 +424,8 @@ fn check(query: &Query) -> Result<(), SearchError> {
         format!("at most {MAX_FILTERS} attribute filters are allowed")
     } else if query.facets.len() > MAX_FACETS {
         format!("at most {MAX_FACETS} facets are allowed")
+    } else if query.excludes_strong_matches && !query.facets.is_empty() {
+        "facets cannot be counted for weak matches alone".to_owned()
     } else {
         return Ok(());
     };

@@ -14,6 +14,9 @@ on_both_databases! {
     a_category_is_found_by_its_present_name_and_those_of_its_ancestors
     prices_have_the_currency_of_the_shop_and_nothing_private
     only_a_back_office_counts_matches_in_descriptions
+    a_back_office_can_keep_strong_and_weak_matches_apart
+    a_rule_matches_weakly_where_shoppers_see_nothing
+    an_editor_sorts_by_the_units_of_all_variants
     attribute_filters_and_facets_ignore_case
 }
 
@@ -189,6 +192,87 @@ async fn only_a_back_office_counts_matches_in_descriptions(world: World) {
         assert_eq!(page["total"], 1);
         assert_eq!(page["similar"][0]["slug"], "alpine");
     }
+}
+
+async fn a_back_office_can_keep_strong_and_weak_matches_apart(world: World) {
+    let shop = Shop::fill(world).await;
+    let edit = json!({"description": "Too warm for the beach"});
+    shop.change(Method::PATCH, "/v1/products/alpine", edit)
+        .await;
+    let edit = json!({"status": "draft"});
+    shop.change(Method::PATCH, "/v1/products/beach", edit).await;
+    let search = "q=beach&status=active&status=draft";
+    assert_eq!(shop.skus(&format!("{search}&match=strong")).await, ["B-1"]);
+    assert_eq!(shop.skus(&format!("{search}&match=weak")).await, ["A-1"]);
+    assert_eq!(
+        shop.skus(&format!("{search}&match=all")).await,
+        ["B-1", "A-1"]
+    );
+    for query in ["match=best", "match=weak&facet=color"] {
+        let request = shop.0.get_as(&shop.1, &format!("/v1/search?{query}"));
+        request.fetch().refused(400, "bad-request").await;
+    }
+    let public = shop.0.get("/v1/search?q=beach&match=weak");
+    assert_eq!(public.status().await, 403);
+}
+
+async fn a_rule_matches_weakly_where_shoppers_see_nothing(world: World) {
+    let shop = Shop::fill(world).await;
+    let rule = json!({"rule": {"all": ["price_max=4999"]}});
+    shop.change(Method::PUT, "/v1/categories/Cheap", rule).await;
+    for (sku, categories) in [("ASSIGNED", json!(["Cheap"])), ("DRAFT", json!([]))] {
+        let mut draft = product(sku, "draft");
+        draft["categories"] = categories;
+        shop.change(Method::POST, "/v1/products", draft).await;
+    }
+    let search = "category=Cheap&status=active&status=draft&sort=price";
+    assert_eq!(
+        shop.skus(&format!("{search}&match=strong")).await,
+        ["A-1", "ASSIGNED"]
+    );
+    assert_eq!(
+        shop.skus(&format!("{search}&match=weak")).await,
+        ["B-2", "DRAFT"]
+    );
+    assert_eq!(shop.search(search).await["total"], 4);
+}
+
+async fn an_editor_sorts_by_the_units_of_all_variants(world: World) {
+    let mut shop = Shop::fill(world).await;
+    let mut untracked = product("GIFT", "active");
+    untracked["track_stock"] = json!(false);
+    let mut bundle = product("KIT", "active");
+    bundle["components"] = json!([{"sku": "A-1", "quantity": 1}]);
+    for body in [untracked, bundle, product("NONE", "active")] {
+        shop.change(Method::POST, "/v1/products", body).await;
+    }
+    for (sku, delta) in [("A-1", 4), ("A-2", 4), ("B-1", 5)] {
+        let path = format!("/v1/stock/{sku}/adjustments");
+        shop.change(Method::POST, &path, json!({"delta": delta}))
+            .await;
+    }
+    for scope in [Scope::CatalogWrite, Scope::StockRead] {
+        let key = shop.0.key(&[Scope::CatalogRead, scope]).await;
+        let request = shop.0.get_as(&key, "/v1/search?sort=stock");
+        assert_eq!(request.status().await, 403);
+    }
+
+    shop.1 = shop.0.key(&[Scope::CatalogWrite, Scope::StockRead]).await;
+    assert_eq!(
+        shop.skus("sort=stock").await,
+        ["NONE", "B-1", "A-1", "GIFT", "KIT"]
+    );
+    assert_eq!(
+        shop.skus("sort=stock&attribute=color:red").await,
+        ["B-1", "A-1"]
+    );
+    let first = shop.search("sort=-stock&limit=1").await;
+    assert_eq!(first["items"][0]["slug"], "alpine");
+    let cursor = first["next_cursor"].as_str().unwrap();
+    assert_eq!(
+        shop.skus(&format!("sort=-stock&cursor={cursor}")).await,
+        ["B-1", "NONE", "KIT", "GIFT"]
+    );
 }
 
 async fn items_follow_changes_of_variants_stock_and_categories(world: World) {

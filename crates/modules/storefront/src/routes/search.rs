@@ -2,6 +2,7 @@ mod language;
 pub(super) mod misses;
 mod parameters;
 pub(super) mod synonyms;
+mod units;
 mod unmatched;
 
 use std::collections::BTreeSet;
@@ -11,7 +12,7 @@ use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
 use stanchion_catalog::{Category, CategoryLink, PriceRange, Status, TextField, label_key};
-use stanchion_search::FilterValue;
+use stanchion_search::{FilterValue, Sort};
 use stanchion_shop::UnmatchedFilter;
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::problems::to_problem;
@@ -20,7 +21,7 @@ use stanchion_web::extract::Parameters;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
-use self::parameters::{SearchParameters, SortName};
+use self::parameters::{Match, SearchParameters, SortName};
 use self::unmatched::SentFilters;
 use super::caching::{CacheHeaders, with_status};
 use crate::problems::SearchProblems;
@@ -158,7 +159,8 @@ struct Correction<'a> {
         ("facet" = Option<Vec<String>>, Query, description = "Up to 16 facets to count: names of attributes or options, `category`, \
             or `*` for the eight most common attributes of the matches"),
         ("sort" = inline(Option<SortName>), Query, description = "Sort order; default `relevance` with `q`, otherwise \
-            `featured` with one `category`, otherwise `newest`. `featured` needs exactly one `category`"),
+            `featured` with one `category`, otherwise `newest`. `featured` needs exactly one `category`. `stock` and `-stock` order \
+            by the units on hand of all variants, which are read from the database, and require `catalog:write` and `stock:read`"),
         ("limit" = Option<u32>, Query, description = "Maximum number of items; default 24", minimum = 1, maximum = 200),
         ("offset" = Option<u32>, Query, description = "Number of items to skip, for page numbers", maximum = 1000),
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same text, filters, order, \
@@ -174,6 +176,9 @@ struct Correction<'a> {
             in its currency, including `price_min` and `price_max`"),
         ("locale" = Option<String>, Query, description = "A language tag such as `fr-CH`. The search then uses that language's words \
             and order of names, and translates the results. Filters keep their original values"),
+        ("match" = inline(Option<Match>), Query, description = "`strong` finds what a shopper's search counts as a result, in any \
+            requested status. `weak` finds only the rest, such as matches in a description, or a draft that a category's rule would \
+            add. The default is `all` with `status` or `sku`, and otherwise `strong`. Requires `catalog:write`"),
     ),
     responses(
         (status = 200, description = "Page of results", body = SearchPage<'static>, headers(
@@ -193,11 +198,14 @@ pub(crate) async fn search_products(
     let parameters = SearchParameters::parse(parameters, can_read_inactive(&caller))?;
     parameters.check_switches(&storefront)?;
     let SearchParameters {
-        query,
+        mut query,
         view,
         cursor,
         filters,
     } = parameters;
+    if matches!(query.sort, Sort::Stock | Sort::StockDescending) {
+        query.units = units::read(&storefront, &caller).await?;
+    }
     let search = &storefront.search;
     let latest = need_for_latest(&caller, &request);
     let categories = query.categories.clone();

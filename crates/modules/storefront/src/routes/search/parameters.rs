@@ -23,7 +23,7 @@ const MAX_OFFSET: u32 = 1_000;
 const MAX_VALUES: usize = 100;
 /// Largest number of `category` parameters. It is lower, because each one walks the tree of categories.
 const MAX_CATEGORIES: usize = 20;
-const SORTS: [(&str, Sort); 8] = [
+const SORTS: [(&str, Sort); 10] = [
     ("name", Sort::Name),
     ("-name", Sort::NameDescending),
     ("price", Sort::Price),
@@ -32,7 +32,18 @@ const SORTS: [(&str, Sort); 8] = [
     ("relevance", Sort::Relevance),
     ("popular", Sort::Popular),
     ("featured", Sort::Featured),
+    ("stock", Sort::Stock),
+    ("-stock", Sort::StockDescending),
 ];
+
+/// The matches that count as results.
+#[derive(Clone, Copy, PartialEq, Eq, ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum Match {
+    Strong,
+    Weak,
+    All,
+}
 
 /// Name of a sort order, for the OpenAPI document.
 pub(crate) struct SortName;
@@ -62,6 +73,7 @@ impl SearchParameters {
         let mut statuses = Vec::new();
         let mut text = None;
         let mut rule = None;
+        let mut wanted = None;
         let mut sort = None;
         let mut limit = None;
         let mut offset = None;
@@ -71,7 +83,8 @@ impl SearchParameters {
                 "q" => once(&mut text, &name, value)?,
                 "status" => statuses.push(parse_status(&value)?),
                 "rule" if is_editor => once(&mut rule, &name, value)?,
-                "rule" => return Err(forbidden(Scope::CatalogWrite)),
+                "match" if is_editor => once(&mut wanted, &name, parse_match(&value)?)?,
+                "rule" | "match" => return Err(forbidden(Scope::CatalogWrite)),
                 "facet" if value == "*" || is_attribute_name(&value) => query.facets.push(value),
                 "facet" => return Err(invalid(format!("a facet {ATTRIBUTE_NAME_RULE}"))),
                 "sort" => once(&mut sort, &name, parse_sort(&value)?)?,
@@ -102,7 +115,9 @@ impl SearchParameters {
         // An editor gets the same results as a shopper, so that a storefront can be previewed, unless the search names statuses or SKUs.
         let is_back_office = is_editor && !(statuses.is_empty() && query.skus.is_empty());
         query.statuses = index_statuses(&statuses, is_back_office);
-        query.includes_weak_matches = is_back_office;
+        query.public_status = is_back_office.then(|| Status::Active.to_string());
+        query.includes_weak_matches = wanted.map_or(is_back_office, |kind| kind != Match::Strong);
+        query.excludes_strong_matches = wanted == Some(Match::Weak);
         // Each category has its own featured products, and there is no order between those of two categories.
         let has_one_category = query.categories.len() == 1;
         query.sort = match sort {
@@ -228,6 +243,15 @@ fn index_statuses(requested: &[Status], sees_hidden: bool) -> Vec<String> {
 fn parse_status(value: &str) -> Result<Status, Problem> {
     let names = Status::ALL.map(Status::as_str);
     value.parse().map_err(|()| one_of("status", &names))
+}
+
+fn parse_match(value: &str) -> Result<Match, Problem> {
+    match value {
+        "strong" => Ok(Match::Strong),
+        "weak" => Ok(Match::Weak),
+        "all" => Ok(Match::All),
+        _ => Err(one_of("match", &["strong", "weak", "all"])),
+    }
 }
 
 fn parse_sort(value: &str) -> Result<Sort, Problem> {
