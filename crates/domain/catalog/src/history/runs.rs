@@ -20,7 +20,7 @@ use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError, FieldError};
 
 /// Largest number of product ids in a request. They fit into a body of 1 MiB.
-const MAX_SELECTED: usize = 25_000;
+pub const MAX_SELECTED: usize = 25_000;
 /// Number of unfinished runs from which an author cannot start another. Concurrent requests can exceed it.
 const MAX_RUNS_PER_AUTHOR: usize = 10;
 /// Largest number of products in a batch.

@@ -11,6 +11,8 @@ use crate::world::{Fetch as _, Pending as _, each, id_of};
 on_both_databases! {
     a_bulk_change_reaches_each_product_once
     a_bulk_change_skips_what_its_preview_did_not_show
+    a_preview_has_one_entry_with_old_and_new_prices_for_each_product
+    an_undo_can_leave_out_products_of_its_preview
     each_operation_is_applied_and_undone
     a_preview_warns_of_a_price_jump_but_not_of_its_undo
     invalid_actions_are_rejected
@@ -91,6 +93,56 @@ async fn a_bulk_change_skips_what_its_preview_did_not_show(shop: Shop) {
         shop.variants("/regular_price").await,
         json!([1000, 70_000, 5])
     );
+}
+
+async fn a_preview_has_one_entry_with_old_and_new_prices_for_each_product(shop: Shop) {
+    let variants: Vec<_> = (0..120)
+        .map(|n| json!({"sku": format!("TEE-{n}"), "options": {"Size": n.to_string()}, "regular_price": 1000 + n}))
+        .collect();
+    let tee = json!({"name": "Tee", "status": "active", "currency": "EUR", "variants": variants});
+    let tee = shop.post("/v1/products", &tee).fetch().created().await;
+    let fields = json!({"regular_price": 5000, "sale": {"price": 4500}});
+    let ids = json!([tee["id"], shop.create("cap", fields).await]);
+    let preview = async |operation: Value| {
+        let body = json!({"operation": operation, "product_ids": ids});
+        shop.preview(&body).await["products"].take()
+    };
+
+    let sale =
+        json!({"type": "start_sale", "basis_points": 5000, "starts_at": "2090-01-01T00:00:00Z"});
+    let products = preview(sale).await;
+    assert_eq!(each(&products, "/id"), ids);
+    for (pointer, expected) in [
+        ("/before/price/min", [1000, 4500]),
+        ("/before/price/max", [1119, 4500]),
+        ("/after/price/min", [500, 2500]),
+        ("/after/price/max", [560, 2500]),
+        ("/after/regular_price/min", [1000, 5000]),
+        ("/fields/0/count", [120, 1]),
+    ] {
+        assert_eq!(each(&products, pointer), json!(expected), "{pointer}");
+    }
+
+    let products = preview(json!({"type": "delete"})).await;
+    assert_eq!(each(&products, "/kind"), json!(["deleted", "deleted"]));
+    assert_eq!(each(&products, "/before/price/min"), json!([1000, 4500]));
+    assert_eq!(products[0].get("after"), None);
+
+    let products = preview(json!({"type": "end_sale"})).await;
+    assert_eq!(products[0].get("kind"), None);
+    assert_eq!(products[1]["after"]["price"]["min"], 5000);
+}
+
+async fn an_undo_can_leave_out_products_of_its_preview(shop: Shop) {
+    let action = shop.run(two_batches(&shop).await).await;
+    let mut body = undoing(&action);
+    let preview = shop.preview(&body).await;
+    assert_eq!(preview["products"].as_array().unwrap().len(), 50);
+    let ids = preview["product_ids"].as_array().unwrap();
+    body["product_ids"] = json!(ids[1..]);
+    assert_eq!(shop.run(body).await["change_count"], 149);
+    let kept = format!("/v1/products/{}", ids[0].as_str().unwrap());
+    assert_eq!(shop.get(&kept).await["variants"][0]["regular_price"], 1001);
 }
 
 async fn each_operation_is_applied_and_undone(shop: Shop) {

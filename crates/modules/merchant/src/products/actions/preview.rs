@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Serialize;
-use stanchion_catalog::history::{CatalogChange, Planned, Selection, SkippedChange, Step};
+use stanchion_catalog::Markets;
+use stanchion_catalog::history::{
+    CatalogChange, MAX_SELECTED, Planned, PreviewedProduct, Selection, SkippedChange, Step, Task,
+};
 use stanchion_importer::shop_file::Warning;
 use stanchion_importer::{kept_sales, surprising_prices};
-use stanchion_kernel::Timestamp;
+use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_shop::ShopError;
 use utoipa::ToSchema;
 
@@ -15,6 +18,8 @@ use crate::Products;
 
 /// Largest number of fields, and of skips, that a preview shows.
 const SAMPLE_SIZE: usize = 100;
+/// Largest number of products that a preview sums up one by one.
+const MAX_PRODUCTS: usize = 50;
 
 /// The effects that a bulk change or an undo would have now.
 #[derive(Default, Serialize, ToSchema)]
@@ -36,6 +41,11 @@ pub(crate) struct ActionPreview {
     /// will not get this sale, for example because they have their own price. For `end_sale`, they keep another sale there.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     missed_by_market: BTreeMap<String, usize>,
+    /// The first 50 products by id, each with its old and new prices. To see the others, preview 50 `product_ids` at a time.
+    products: Vec<PreviewedProduct>,
+    /// For an undo, the ids of the first 25,000 checked products and categories. Send some of them back to leave out the others.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    product_ids: Vec<Uuid>,
     /// The first changes, with at most 100 fields in all.
     changes: Vec<CatalogChange>,
     /// The first 100 skipped changes.
@@ -93,6 +103,7 @@ impl Products {
                         preview.warn(warning);
                     }
                 }
+                preview.list(&planned, &selection.task, &markets);
                 preview.add(planned);
             }
         }
@@ -100,6 +111,16 @@ impl Products {
 }
 
 impl ActionPreview {
+    fn list(&mut self, planned: &Planned, task: &Task, markets: &Markets) {
+        if self.products.len() < MAX_PRODUCTS {
+            let product = planned.preview(task, markets, self.previewed_at);
+            self.products.push(product);
+        }
+        if task.is_undo() && self.product_ids.len() < MAX_SELECTED {
+            self.product_ids.push(planned.product_id);
+        }
+    }
+
     fn add(&mut self, planned: Planned) {
         self.checked += 1;
         self.changed += i64::from(planned.has_effect());
