@@ -4,7 +4,9 @@
 //! all stock rows and narrow indexes of the variants and products. It takes no locks, and keeps only one page in memory.
 
 use serde::{Deserialize, Serialize};
+use stanchion_catalog::limits::MAX_VARIANTS;
 use stanchion_catalog::{Status, sort_key};
+use stanchion_kernel::Uuid;
 use stanchion_shop::Availability;
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError};
@@ -21,6 +23,15 @@ macro_rules! statement {
 const BY_SKU: &str = statement!("WHERE sku > $12 ORDER BY sku LIMIT $10");
 const SORTED: &str =
     statement!("WHERE (number, name, sku) > ($13, $14, $12) ORDER BY number, name, sku LIMIT $10");
+/// No index has the positions of the variants, so only those near the page are looked up. The subquery has room for two more products of
+/// the largest size: the one at which the previous page has ended, and the one that its limit cuts off.
+const BY_PRODUCT: &str = concat!(
+    "SELECT m.sku, m.product_id, m.level, v.position AS number, m.name FROM (\n",
+    statement!("WHERE (name, product_id) >= ($14, $15) ORDER BY name, product_id LIMIT $10 + $16"),
+    ") AS m CROSS JOIN stanchion_catalog.variants AS v
+    WHERE v.sku = m.sku AND (m.name, m.product_id, v.position, m.sku) > ($14, $15, $13, $12)
+    ORDER BY m.name, m.product_id, v.position, m.sku LIMIT $10"
+);
 /// Looks up the SKU `$15`, and the barcodes `$16` to `$19`.
 const BY_CODE: &str = statement!(
     "WHERE sku IN (
@@ -53,6 +64,8 @@ pub(crate) enum StockSort {
     /// Most available units first.
     #[serde(rename = "-available")]
     MostAvailable,
+    /// By the name of the product, and then in the order of its variants, such as S, M, L.
+    Product,
 }
 
 /// The filters and the order of a list.
@@ -78,6 +91,9 @@ pub(crate) struct Position {
     number: i64,
     name: String,
     pub sku: String,
+    /// Cursors of release 0.2 lack it.
+    #[serde(default)]
+    product_id: Uuid,
 }
 
 impl StockQuery {
@@ -91,10 +107,11 @@ impl StockQuery {
         let sql = match (&self.code, self.sort) {
             (Some(_), _) => BY_CODE,
             (None, StockSort::Sku) => BY_SKU,
+            (None, StockSort::Product) => BY_PRODUCT,
             (None, _) => SORTED,
         };
         let sign: i64 = match self.sort {
-            StockSort::Sku | StockSort::Name => 0,
+            StockSort::Sku | StockSort::Name | StockSort::Product => 0,
             StockSort::Available => 1,
             StockSort::MostAvailable => -1,
         };
@@ -109,17 +126,22 @@ impl StockQuery {
             .into_iter()
             .fold(query, Query::bind)
             .bind(sign)
-            .bind(self.sort == StockSort::Name)
+            .bind(matches!(self.sort, StockSort::Name | StockSort::Product))
             .bind(i64::from(limit) + 1)
             .bind(self.only_short);
         let after = after.unwrap_or(Position {
             number: i64::MIN,
             name: String::new(),
             sku: String::new(),
+            product_id: Uuid::nil(),
         });
         query = query.bind(after.sku.clone());
         if sql != BY_SKU {
             query = query.bind(after.number).bind(after.name);
+        }
+        if sql == BY_PRODUCT {
+            let spare_rows = i64::try_from(2 * MAX_VARIANTS).unwrap_or(i64::MAX);
+            query = query.bind(after.product_id).bind(spare_rows);
         }
         if let Some(code) = &self.code {
             query = barcodes(code)
@@ -139,6 +161,7 @@ fn entry(row: &Row<'_>) -> Result<(Position, Availability), StoreError> {
         number: row.get("number")?,
         name: row.lossy_text("name")?,
         sku: row.lossy_text("sku")?,
+        product_id: row.get("product_id")?,
     };
     let level = usize::try_from(row.get::<i64>("level")?)
         .ok()
@@ -188,8 +211,8 @@ mod tests {
     async fn sqlite_reads_narrow_indexes_instead_of_the_tables() {
         let file = SqliteFile::temporary();
         migrate(&file.url()).await;
-        let [by_sku, sorted, by_code] =
-            [BY_SKU, SORTED, BY_CODE].map(|sql| file.plan(for_sqlite(sql)));
+        let [by_sku, sorted, by_product, by_code] =
+            [BY_SKU, SORTED, BY_PRODUCT, BY_CODE].map(|sql| file.plan(for_sqlite(sql)));
         let index = "COVERING INDEX stanchion_catalog_variants_by_sku_for_stock";
         assert!(
             by_sku.contains(&format!("{index} (sku>?)")) && !by_sku.contains("FOR ORDER BY"),
@@ -199,7 +222,11 @@ mod tests {
             sorted.contains(index) && !sorted.contains("SCAN s"),
             "{sorted}"
         );
-        for plan in [&by_sku, &sorted] {
+        assert!(
+            by_product.contains(index) && by_product.contains("variants_by_sku (sku=?)"),
+            "{by_product}"
+        );
+        for plan in [&by_sku, &sorted, &by_product] {
             let index = "COVERING INDEX stanchion_catalog_products_by_id_for_stock";
             assert!(plan.contains(index), "{plan}");
         }
@@ -235,7 +262,12 @@ mod tests {
             by_code.contains("variants_by_barcode") && !by_code.contains("Seq Scan"),
             "{by_code}"
         );
-        for plan in [plan(BY_SKU, 0).await, plan(SORTED, 1).await] {
+        // The parameters of the product and of the spare rows have other types than those of a code.
+        let by_product = BY_PRODUCT
+            .replace("$15", "'00000000-0000-0000-0000-000000000000'::uuid")
+            .replace("$16", "4096");
+        let by_product = plan(by_product.leak(), 0).await;
+        for plan in [plan(BY_SKU, 0).await, plan(SORTED, 1).await, by_product] {
             assert!(
                 plan.contains("variants_by_sku_for_stock") && !plan.contains("JIT"),
                 "{plan}"

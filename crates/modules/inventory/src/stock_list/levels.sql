@@ -30,7 +30,7 @@ WITH bundles AS (
     WHERE b.components IS NOT NULL AND $1 IS NULL AND ($2 IS NOT NULL OR $8 <> 0)
     GROUP BY b.sku
 ), units AS (
-    SELECT v.sku, p.name_key, v.barcode, s.low_stock, b.level AS bundle_level,
+    SELECT v.sku, v.product_id, p.name_key, v.barcode, s.low_stock, b.level AS bundle_level,
         CASE WHEN p.status = 'active' AND NOT v.enabled THEN 'draft' ELSE p.status END AS status,
         CASE
             WHEN b.sku IS NOT NULL THEN b.available
@@ -63,7 +63,7 @@ WITH bundles AS (
         ELSE coalesce(s.elsewhere -> ('$."' || $1 || '"'), s.unsellable -> ('$."' || $1 || '"')) IS NOT NULL --? !postgres
     END
 ), levels AS (
-    SELECT sku, status, name_key, barcode, available, name_key || ' ' || lower(sku) || ' ' || coalesce(barcode, '') AS words,
+    SELECT sku, product_id, status, name_key, barcode, available, name_key || ' ' || lower(sku) || ' ' || coalesce(barcode, '') AS words,
         coalesce(bundle_level, CASE
             WHEN offerable <= 0 THEN 0
             WHEN offerable <= low_stock AND available > 0 THEN 2
@@ -75,7 +75,7 @@ WITH bundles AS (
     FROM units
 ), matches AS (
     -- $8 is 1 or -1 to sort by units, with uncounted variants last, and $9 is true to sort by name.
-    SELECT sku, barcode, level,
+    SELECT sku, product_id, barcode, level,
         CASE WHEN $8 = 0 THEN 0 ELSE coalesce($8 * available, 2000000000000) END AS number,
         CASE WHEN $9 THEN name_key ELSE '' END AS name
     FROM levels
@@ -83,4 +83,4 @@ WITH bundles AS (
         AND ($4 IS NULL OR words LIKE $4 ESCAPE '!') AND ($5 IS NULL OR words LIKE $5 ESCAPE '!')
         AND ($6 IS NULL OR words LIKE $6 ESCAPE '!') AND ($7 IS NULL OR words LIKE $7 ESCAPE '!')
 )
-SELECT sku, CAST(level AS bigint) AS level, number, name FROM matches
+SELECT sku, product_id, CAST(level AS bigint) AS level, number, name FROM matches

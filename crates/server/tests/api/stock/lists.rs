@@ -12,6 +12,7 @@ on_both_databases! {
     stock_is_listed_by_availability_and_hides_inactive_products
     stock_is_searched_by_name_sku_and_barcode
     stock_is_sorted_and_filtered_at_each_location
+    sizes_keep_their_order_across_pages
     movements_and_reservations_are_listed_newest_first
     several_skus_are_looked_up_at_once
     orders_are_listed_without_carts
@@ -88,6 +89,29 @@ async fn stock_is_searched_by_name_sku_and_barcode(shop: Shop) {
     )
     .await;
     assert_eq!(reader.get("/v1/stock/OLD").ok().await.get("product"), None);
+}
+
+async fn sizes_keep_their_order_across_pages(shop: Shop) {
+    for prefix in ["B", "A"] {
+        let variants = ["S", "M", "L"].map(
+            |size| json!({"sku": format!("{prefix}-{size}"), "options": {"Size": size}, "regular_price": 100}),
+        );
+        let tee = json!({"name": "Tee", "status": "active", "variants": variants});
+        let create = shop.world.post_as(&shop.key, "/v1/products");
+        create.json(&tee).fetch().created().await;
+    }
+    let first = "/v1/stock?q=tee&sort=product&limit=2";
+    let mut page = shop.get(first).ok().await;
+    let mut skus = Vec::new();
+    loop {
+        let items = page["items"].as_array().unwrap();
+        skus.extend(items.iter().map(|item| item["sku"].clone()));
+        let Some(cursor) = page["next_cursor"].as_str() else {
+            break;
+        };
+        page = shop.get(&format!("{first}&cursor={cursor}")).ok().await;
+    }
+    assert_eq!(skus, ["B-S", "B-M", "B-L", "A-S", "A-M", "A-L"]);
 }
 
 /// Spreads two products over two locations, stops counting the third, and adds bundles of different sizes.
