@@ -41,9 +41,10 @@ impl Shop {
     /// Opens the catalog and the stock.
     ///
     /// # Errors
-    /// If `media.public_url` is invalid.
+    /// If `catalog.product_url` or `media.public_url` is invalid.
     pub fn open(host: &Host, settings: ShopSettings) -> anyhow::Result<Self> {
         let store = &host.store;
+        settings.catalog.check_product_url()?;
         let base_url = settings.media.base_url()?;
         let catalog = Catalog::new(store, host.ids.clone()).with_public_url(base_url);
         let stock = StockConfig {

@@ -24,6 +24,10 @@ pub(crate) struct ShopDocument {
     /// Number of decimal places of that currency by ISO 4217, for converting an amount that a user has typed to minor units.
     #[schema(required = true, maximum = 3, example = 2)]
     decimals: Option<u32>,
+    /// Address of a product's page in the storefront, with `{slug}` in place of its slug; omitted unless `catalog.product_url` is set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, example = "https://shop.example/products/{slug}")]
+    product_url: Option<String>,
 }
 
 /// The writable fields of the shop.
@@ -36,12 +40,20 @@ pub(crate) struct ShopInput {
     /// Ignored, so that you can send back the response to a `GET`.
     #[serde(default, rename = "decimals")]
     _decimals: Option<u32>,
+    /// Ignored, like `decimals`.
+    #[serde(default, rename = "product_url")]
+    _product_url: Option<String>,
 }
 
 impl ShopDocument {
-    fn new(currency: Option<String>) -> Self {
+    fn new(merchant: &Merchant, currency: Option<String>) -> Self {
         let decimals = currency.as_deref().map(currency::decimals);
-        Self { currency, decimals }
+        let product_url = merchant.shop.settings().catalog.product_url.as_ref();
+        Self {
+            currency,
+            decimals,
+            product_url: product_url.map(|url| url.reveal().to_owned()),
+        }
     }
 }
 
@@ -52,7 +64,10 @@ pub(crate) async fn get_shop(
     State(merchant): State<Arc<Merchant>>,
 ) -> Result<Json<ShopDocument>, Problem> {
     let currency = merchant.shop.catalog().currency().await;
-    Ok(Json(ShopDocument::new(currency.map_err(to_problem)?)))
+    Ok(Json(ShopDocument::new(
+        &merchant,
+        currency.map_err(to_problem)?,
+    )))
 }
 
 /// Set the shop's currency
@@ -65,5 +80,5 @@ pub(crate) async fn put_shop(
     Strict { value: input, .. }: Strict<ShopInput>,
 ) -> Result<Json<ShopDocument>, Problem> {
     merchant.products.set_currency(&input.currency).await?;
-    Ok(Json(ShopDocument::new(Some(input.currency))))
+    Ok(Json(ShopDocument::new(&merchant, Some(input.currency))))
 }
