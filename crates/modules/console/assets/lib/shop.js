@@ -6,12 +6,12 @@ import { money } from "./format.js";
 /** @typedef {Result<"get", "/v1/markets">["items"][number]} Market */
 /** @typedef {{ currency: string, decimals: number }} Currency The shop or a market. */
 
-/** The currency is empty until `loadShop` has found one. Only editors get the markets. @type {Currency & { markets: Market[] }} */
+/** The currency is empty until `loadShop` has found one. Only editors get the markets. @type {Currency & { markets: Market[], productUrl?: string }} */
 export const shop = { currency: "", decimals: 0, markets: [] };
 
 /** Updates `shop`. A view calls this before it shows or reads an amount in minor units. @param {AbortSignal} [signal] */
 export async function loadShop(signal) {
-  const [{ currency, decimals }, markets] = await Promise.all([
+  const [{ currency, decimals, product_url }, markets] = await Promise.all([
     api.get("/v1/shop", { signal }),
     // During an upgrade, the request can reach a server that lacks this route.
     can("catalog:write")
@@ -20,6 +20,7 @@ export async function loadShop(signal) {
   ]);
   shop.currency = currency ?? "";
   shop.decimals = decimals ?? 0;
+  shop.productUrl = product_url;
   shop.markets = markets?.items ?? [];
 }
 

@@ -6,6 +6,7 @@ import { languages, loadLanguages } from "../lib/languages.js";
 import { href } from "../lib/router.js";
 import { loadShop } from "../lib/shop.js";
 import { badge, button, empty, linkButton, page, tabs } from "../lib/ui.js";
+import { Counts } from "./categories/counts.js";
 import {
   createCategory,
   deleteCategory,
@@ -52,16 +53,19 @@ export async function render(view) {
   };
   const tab =
     Object.keys(labels).find((name) => name === view.query.get("tab")) ?? "";
+  const counts = new Counts(tree, view.signal);
   const products =
     category && tab === ""
-      ? await productLists(view, tree, category)
+      ? await productLists(view, tree, category, () => counts.refresh())
       : undefined;
-  const navigation = treeNavigation(tree, key, products?.askToMove);
+  const navigation = treeNavigation(tree, counts, key, products?.askToMove);
   function tabContent() {
     if (category && tab === "rule") return ruleEditor(view, tree, category);
     if (category && tab === "translations")
       return translationForm(view, category);
-    return products?.cards ?? subcategories(tree, key, navigation.update);
+    return (
+      products?.cards ?? subcategories(tree, counts, key, navigation.update)
+    );
   }
   const content = h(
     "div",
@@ -94,9 +98,11 @@ export async function render(view) {
   return page(
     {
       title: name,
-      subtitle:
+      subtitle: [
+        counts.of(category.key).long,
         description &&
-        h("span", { class: "truncate category-description" }, description),
+          h("span", { class: "truncate category-description" }, description),
+      ],
       back: parent
         ? [tree.title(parent), href(["categories", parent])]
         : ["Categories", href(["categories"])],
@@ -114,8 +120,9 @@ export async function render(view) {
 }
 
 /** Shows the tree, opened down to the current category. A product can be dropped on each category.
- * @param {Tree} tree @param {string | null} current @param {(item: Item, target: string) => unknown} [onDrop] */
-function treeNavigation(tree, current, onDrop) {
+ * @param {Tree} tree @param {Counts} counts @param {string | null} current
+ * @param {(item: Item, target: string) => unknown} [onDrop] */
+function treeNavigation(tree, counts, current, onDrop) {
   const opened = new Set(tree.path(current).map(({ key }) => key));
   const list = h("div");
   const search = input("category", {
@@ -135,7 +142,7 @@ function treeNavigation(tree, current, onDrop) {
     const anchor = dropTarget(h("a", attributes, text), Item, (item) =>
       onDrop?.(item, key),
     );
-    return [anchor, rule && badge("Rule", "info")];
+    return [anchor, rule && badge("Rule", "info"), counts.of(key).short];
   }
 
   /** @param {Category} category @returns {Child} */

@@ -1,4 +1,4 @@
-// API keys at `#/settings`, switches at `#/settings/switches`, mitigations at `#/settings/mitigations`, markets and languages.
+// The sections of `#/settings`: the shop, its markets and languages, API keys, switches and mitigations.
 import { api, caller, can, grants } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { duration, number, words } from "../lib/format.js";
@@ -24,11 +24,12 @@ import {
 import { consequence, switchEffect } from "./settings/effects.js";
 import { languageList } from "./settings/languages.js";
 import { markets } from "./settings/markets.js";
+import { shopSettings } from "./settings/shop.js";
 
 const SMALL = { small: true };
 /** @type {{ path: string, title: string, scope: Schemas["Scope"], render: (view: View) => Child }[]} */
 const SECTIONS = [
-  { path: "keys", title: "API keys", scope: "ops", render: keys },
+  { path: "shop", title: "Shop", scope: "catalog:write", render: shopSettings },
   {
     path: "markets",
     title: "Markets",
@@ -41,6 +42,7 @@ const SECTIONS = [
     scope: "catalog:write",
     render: languageList,
   },
+  { path: "keys", title: "API keys", scope: "ops", render: keys },
   { path: "switches", title: "Switches", scope: "ops", render: switches },
   {
     path: "mitigations",
@@ -89,7 +91,7 @@ export function render(view) {
       title: "Settings",
       subtitle:
         can("ops") &&
-        "Access to the API, markets, languages, and controls for emergencies",
+        "Your shop, access to the API, and controls for emergencies",
     },
     links,
     current.render(view),

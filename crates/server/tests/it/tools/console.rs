@@ -78,6 +78,15 @@ async fn with_limits_on_routes(journey: &str) {
     Visit::start(journey, server, "").finish().await;
 }
 
+/// Runs a journey on an empty database, with the address of a storefront.
+async fn with_a_storefront(journey: &str) {
+    let directory = TempDir::new().expect("a directory");
+    let url = "https://shop.example/p/{slug}";
+    let process = serve(directory.path()).env("STANCHION_CATALOG__PRODUCT_URL", url);
+    let server = Server::with_key(process).await;
+    Visit::start(journey, server, "").finish().await;
+}
+
 /// Runs a journey in which the first session is an hour old as soon as it begins.
 async fn with_an_old_session(journey: &str) {
     let directory = TempDir::new().expect("a directory");
@@ -136,6 +145,10 @@ journeys! {
     the_list_has_totals_unfolds_variants_and_keeps_its_position: on_empty_server("list"),
     prices_and_stock_are_edited_in_a_table_without_undoing_other_changes: on_empty_server("table"),
     a_selection_is_previewed_changed_once_exported_and_deleted: on_empty_server("bulk"),
+    a_bulk_change_reaches_only_strong_matches_that_were_not_left_out: on_empty_server("strongMatches"),
+    a_guess_or_a_hidden_match_of_a_rule_is_not_selected_unseen: on_empty_server("doubtfulMatches"),
+    the_whole_catalog_is_sorted_and_counted_and_sizes_keep_their_order: on_empty_server("sorting"),
+    a_shop_has_settings_and_a_product_a_margin_and_a_link: with_a_storefront("shopSettings"),
     the_history_names_who_changed_a_price_and_restores_a_product: on_empty_server("history"),
     a_wrong_file_of_fifty_products_with_quantities_is_undone: on_empty_server("wrongFile"),
     a_wrong_price_on_five_thousand_variants_is_undone: on_empty_server("mistake"),

@@ -24,7 +24,7 @@ const STOCK_LABELS = {
 };
 
 /** The history writes `attributes.color`, where an import writes `attributes/color`. @param {string} field */
-const fieldLabel = (field) =>
+export const fieldLabel = (field) =>
   STOCK_LABELS[field] ??
   labelOf(field.replace(/^on_hand\./, "quantity/").replace(".", "/"));
 

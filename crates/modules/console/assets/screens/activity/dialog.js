@@ -10,9 +10,10 @@ import {
   valuesOf,
 } from "../../lib/forms.js";
 import { View } from "../../lib/router.js";
-import { button, loading, notice, toast } from "../../lib/ui.js";
+import { button, loading, notice, region, toast } from "../../lib/ui.js";
 import { reasonOf } from "../catalog/list/parts.js";
-import { changeTable, skipTable } from "./changes.js";
+import { skipTable } from "./changes.js";
+import { LeftOut, productList } from "./products.js";
 import {
   progressBar,
   skipList,
@@ -26,15 +27,13 @@ import {
  * @typedef {object} Task
  * @property {string} title
  * @property {string} hint
- * @property {(view: View) => Child} [controls]
+ * @property {(view: View, leftOut: LeftOut) => Child} [controls]
  * @property {(values: Values) => Schemas["BulkOperation"]} operation Throws a `Problem` for invalid values.
  * @property {(preview: Preview) => string} label For the button that starts it, such as "Change 12 variants".
  * @property {boolean} [danger]
  */
 
 const TYPING_PAUSE_MS = 300;
-/** A preview lists at most this many fields. */
-const SAMPLE_SIZE = 100;
 
 /** Opens the dialog, and resolves when it is closed. `finished` is missing if the user has not waited for the end.
  * @param {Task} task @param {string[] | undefined} productIds @param {Tree} tree
@@ -49,8 +48,13 @@ export async function actionDialog(task, productIds, tree) {
   let mayHaveStarted = false;
   let timer = 0;
 
-  const controls = h("fieldset", { class: "stack" }, task.controls?.(view));
-  const outlet = h("div", { class: "stack" });
+  const leftOut = new LeftOut();
+  const controls = h(
+    "fieldset",
+    { class: "stack" },
+    task.controls?.(view, leftOut),
+  );
+  const outlet = h("fieldset", { class: "stack" });
   const apply = submitButton("Preview", task.danger ? "danger" : "primary");
   const cancel = button("Cancel", () => element.close());
   const settings = form(
@@ -86,19 +90,65 @@ export async function actionDialog(task, productIds, tree) {
     try {
       const preview = await api.post("/v1/actions/preview", { body, signal });
       signal.throwIfAborted();
-      previewed = { ...body, unchanged_since: preview.previewed_at };
-      fill(outlet, renderPreview(preview, body.operation, tree));
-      const isPartial = preview.checked < preview.total;
+      const shown = new View(signal, () => {});
+      const ids = productIds ?? preview.product_ids ?? [];
+      // A request names the products that it includes, so all of them must be known.
+      const canLeaveOut = ids.length > 1 && ids.length === preview.total;
       fill(
-        apply,
-        isPartial
-          ? `Apply to all ${number(preview.total)}`
-          : task.label(preview),
+        outlet,
+        summary(shown, body, preview, ids),
+        ids.length > 0 &&
+          productList(shown, ids, {
+            operation: body.operation,
+            known: preview.products,
+            leftOut: canLeaveOut ? leftOut : undefined,
+            tree,
+          }),
       );
-      apply.disabled = preview.changed === 0 && !isPartial;
     } catch (error) {
       if (!signal.aborted) fill(outlet, notice("bad", reasonOf(error)));
     }
+  }
+
+  /** Shows the totals and the warnings without the products that are left out, and enables the button.
+   * @param {View} shown @param {Schemas["ActionInput"]} all The request for all `ids`. @param {Preview} whole Its preview.
+   * @param {string[]} ids */
+  function summary(shown, all, whole, ids) {
+    const element = region(shown, {
+      async load(signal) {
+        previewed = undefined;
+        if (leftOut.ids.size === 0) return { body: all, preview: whole };
+        apply.disabled = true;
+        const product_ids = ids.filter((id) => !leftOut.ids.has(id));
+        if (product_ids.length === 0) return undefined;
+        await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
+        const body = { ...all, product_ids };
+        const preview = await api.post("/v1/actions/preview", { body, signal });
+        return { body, preview };
+      },
+      render(included) {
+        if (!included) {
+          fill(apply, task.title);
+          return h("p", { class: "muted" }, "You have left out all products.");
+        }
+        const { body, preview } = included;
+        // The rows on the screen can be as old as the first preview.
+        previewed = { ...body, unchanged_since: whole.previewed_at };
+        const isPartial = preview.checked < preview.total;
+        fill(
+          apply,
+          isPartial
+            ? `Apply to all ${number(preview.total)}`
+            : task.label(preview),
+        );
+        apply.disabled = preview.changed === 0 && !isPartial;
+        return renderSummary(preview, body.operation, leftOut.ids.size);
+      },
+    });
+    leftOut.addEventListener("change", element.refresh, {
+      signal: shown.signal,
+    });
+    return element;
   }
 
   async function previewIfComplete() {
@@ -115,7 +165,7 @@ export async function actionDialog(task, productIds, tree) {
     if (!previewed) return showPreview(values);
     const isRetry = mayHaveStarted;
     // Until the outcome is known, only the same request can be sent, so that a price cannot be raised twice.
-    controls.disabled = mayHaveStarted = true;
+    controls.disabled = outlet.disabled = mayHaveStarted = true;
     try {
       const { id } = await api.post("/v1/actions", {
         body: previewed,
@@ -132,7 +182,8 @@ export async function actionDialog(task, productIds, tree) {
       if (!(error instanceof Problem)) throw error;
       const isRefused =
         error.status >= 400 && error.status < 500 && error.status !== 408;
-      if (isRefused && !isRetry) controls.disabled = mayHaveStarted = false;
+      if (isRefused && !isRetry)
+        controls.disabled = outlet.disabled = mayHaveStarted = false;
       else fill(apply, "Try again");
       throw error;
     }
@@ -199,29 +250,26 @@ function missedNotice(counts, { type, market }) {
   );
 }
 
-/** @param {Preview} preview @param {Schemas["BulkOperation"]} operation @param {Tree} tree */
-function renderPreview(
+/** @param {Preview} preview @param {Schemas["BulkOperation"]} operation @param {number} leftOut */
+function renderSummary(
   {
     total,
     checked,
     changed,
     skipped,
-    changes,
+    products,
     skips,
     warnings,
     missed_by_market,
   },
   operation,
-  tree,
+  leftOut,
 ) {
   const isPartial = checked < total;
   const notes = [
     changed === 0 && !isPartial && "This changes nothing.",
     changed > 0 && `This changes ${plural(changed, "item")}.`,
-    (changes.length < changed ||
-      changes.flatMap(({ fields, stock = [] }) => [...fields, ...stock])
-        .length >= SAMPLE_SIZE) &&
-      "The preview shows only the first changes.",
+    leftOut > 0 && `You have left out ${number(leftOut)}.`,
     skipped > 0 && `Changes to ${plural(skipped, "item")} will be skipped.`,
   ].filter(Boolean);
   const cautions = warnings.map(({ message, count, example }) => [
@@ -242,12 +290,15 @@ function renderPreview(
       ),
       checkbox("I have checked this, and want to continue", { required: true }),
     ],
-    h(
-      "div",
-      { class: "stack scrolling" },
-      skipTable(skips),
-      changeTable(changes, tree),
-    ),
     notes.length > 0 && h("p", { class: "muted" }, notes.join(" ")),
+    // A list of several pages would hide them.
+    skipped > 0 &&
+      products.length < checked &&
+      h(
+        "details",
+        { class: "scrolling" },
+        h("summary", {}, "Show the first skipped changes"),
+        skipTable(skips),
+      ),
   ];
 }

@@ -28,6 +28,7 @@ import {
 } from "./editor/controls.js";
 import { descriptionEditor } from "./editor/description.js";
 import { Draft, LABELS, parseCell } from "./editor/draft.js";
+import { margins } from "./editor/margin.js";
 import { marketCard } from "./editor/markets.js";
 import { mediaCard, savePhotos } from "./editor/media.js";
 import { optionsEditor } from "./editor/options.js";
@@ -220,6 +221,7 @@ export async function editor(view, id) {
       subtitle: stored && summary(stored),
       back: ["Catalog", lastVisit.url],
       actions: stored && [
+        shopLink(stored),
         can("stock:read") &&
           linkButton("Stock", stockUrl(stored), { icon: "inventory" }),
         isEditable && actions(stored, element, archive),
@@ -227,6 +229,7 @@ export async function editor(view, id) {
     },
     element,
     stored && isEditable && historyCard(view, stored.id, catalog.tree),
+    stored && isEditable && deletionCard(stored, element),
   );
 }
 
@@ -268,16 +271,31 @@ const stockUrl = ({ name, variants }) =>
     ? href(["inventory"], { q: name })
     : href(["inventory", "stock", variants[0].sku]);
 
-/** @param {Product} product @param {HTMLFormElement} form @param {() => void} archive Saves the form with the new status. */
-function actions(product, form, archive) {
-  const { id, name, status, variants } = product;
+/** Only a product that customers can see has a page. @param {Product} product */
+function shopLink({ slug, status, variants }) {
+  const isPublic =
+    status === "active" && variants.some(({ enabled }) => enabled);
+  if (!shop.productUrl || !isPublic) return undefined;
+  const url = shop.productUrl.replaceAll("{slug}", encodeURIComponent(slug));
+  const link = linkButton("View in shop", url, { icon: "external" });
+  return Object.assign(link, { target: "_blank", rel: "noreferrer" });
+}
+
+/** Returns "All 2 variants (S, M)", or the only SKU. @param {Product} product */
+function nameVariants(product) {
+  const { variants } = product;
   const names = someOf(
     variants.map((variant) => variantName(product, variant)),
   );
-  const all =
-    variants.length > 1
-      ? `All ${plural(variants.length, "variant")} (${names})`
-      : variants[0].sku;
+  return variants.length > 1
+    ? `All ${plural(variants.length, "variant")} (${names})`
+    : variants[0].sku;
+}
+
+/** @param {Product} product @param {HTMLFormElement} form */
+function deletionCard(product, form) {
+  const { name, variants } = product;
+  const all = nameVariants(product);
 
   async function askToDelete() {
     const units = (await unitsToWriteOff(variants)) ?? "any stock";
@@ -300,6 +318,18 @@ function actions(product, form, archive) {
     location.replace(lastVisit.url);
   }
 
+  return card({
+    title: "Delete this product",
+    subtitle: "To stop selling it but keep its stock, archive it instead.",
+    actions: button("Delete", askToDelete, { kind: "danger", icon: "trash" }),
+  });
+}
+
+/** @param {Product} product @param {HTMLFormElement} form @param {() => void} archive Saves the form with the new status. */
+function actions(product, form, archive) {
+  const { id, name, status } = product;
+  const all = nameVariants(product);
+
   async function askToArchive() {
     const isConfirmed = await formDialog(
       {
@@ -319,9 +349,8 @@ function actions(product, form, archive) {
   }
 
   return [
-    button("Delete", askToDelete, { kind: "danger" }),
-    status !== "archived" && button("Archive", askToArchive),
     linkButton("Duplicate", href(["catalog", "new"], { from: id })),
+    status !== "archived" && button("Archive", askToArchive),
   ];
 }
 
@@ -383,6 +412,7 @@ function pricingCard(draft, currency) {
           "For your whole shop. It cannot be changed once you have a product.",
         ),
     ),
+    can("catalog:write") && margins(draft),
     dateFields(draft),
     draft.stored && savedSales(draft.stored),
     draft.stored && reductionWarning(draft.stored),

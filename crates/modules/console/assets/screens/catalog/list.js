@@ -22,6 +22,7 @@ import { importDialog } from "./import.js";
 import { actions, skippedProducts } from "./list/actions.js";
 import { Edits, moveInColumn, pasteInColumn } from "./list/edits.js";
 import { findProducts } from "./list/find.js";
+import { describeMatches, isReliable } from "./list/matches.js";
 import { confirmPrices, findingTable } from "./list/parts.js";
 import { rangeFilters } from "./list/ranges.js";
 import { renderRows } from "./list/rows.js";
@@ -34,9 +35,15 @@ const SORTS = {
   name: "Sort by name",
   newest: "Newest",
   popular: "Popular",
+  price: "Lowest price",
+  "-price": "Highest price",
+};
+const STOCK_SORTS = {
+  stock: "Fewest on hand",
+  "-stock": "Most on hand",
 };
 const SALES = {
-  "": "Any price",
+  "": "On sale or not",
   true: "On sale",
   false: "Not on sale",
 };
@@ -48,6 +55,8 @@ const IMAGES = {
 
 /** @param {View} view @param {Tree} tree @param {() => unknown} reload */
 function filterBar(view, tree, reload) {
+  const seesStock = can("catalog:write") && can("stock:read");
+  const sorts = { ...SORTS, ...(seesStock && STOCK_SORTS) };
   /** @type {Record<string, HTMLSelectElement>} */
   const controls = {
     ...(can("catalog:write") && {
@@ -64,11 +73,11 @@ function filterBar(view, tree, reload) {
     }),
     Images: select("has_image", IMAGES, view.query.get("has_image")),
     Sale: select("on_sale", SALES, view.query.get("on_sale")),
-    "Sort by": select("sort", SORTS, view.query.get("sort")),
+    "Sort by": select("sort", sorts, view.query.get("sort")),
   };
   /** @param {Query} changes */
   function apply(changes) {
-    view.setQuery(changes);
+    view.setQuery("sort" in changes ? changes : { ...changes, match: null });
     lastVisit.url = location.hash;
     reload();
   }
@@ -78,7 +87,7 @@ function filterBar(view, tree, reload) {
   }
   let timer = 0;
   const search = searchBox(view, (q) => {
-    view.setQuery({ q });
+    view.setQuery({ q, match: null });
     lastVisit.url = location.hash;
     clearTimeout(timer);
     timer = setTimeout(reload, TYPING_PAUSE_MS);
@@ -130,25 +139,43 @@ export async function list(view) {
   resume(view);
   const edits = new Edits();
   const selection = new Selection(update);
+  /** @type {URLSearchParams | undefined} The filters of the rows on the screen, if all that they match may be selected. */
+  let selectable;
+  /** @type {ReturnType<typeof paged>} */
   const results = paged(view, {
     remember: true,
     async load(cursor, signal) {
-      const found = await findProducts(tree, view.query, cursor, signal);
+      const filters = view.query;
+      const found = await findProducts(tree, filters, cursor, signal);
       // The first product may have set the currency since the view was opened.
       if (!shop.currency) await loadShop(signal);
-      return found;
+      return { ...found, filters };
     },
-    render({ items, next_cursor }) {
+    render({ filters, ...found }) {
       lastVisit.trail = history.state;
-      selectAll.hidden = !next_cursor && !history.state?.length;
-      return items.length > 0
-        ? renderRows(items, { tree, edits, selection })
-        : nothingFound(view);
+      selectable = isReliable(found, filters) ? filters : undefined;
+      const hasPages = found.next_cursor || history.state?.length;
+      selectAll.hidden = !selectable || !hasPages;
+      return [
+        describeMatches(found, filters, showMatches),
+        found.items.length > 0
+          ? renderRows(found.items, { tree, edits, selection })
+          : nothingFound(view),
+      ];
     },
   });
 
+  /** @param {string} match */
+  function showMatches(match) {
+    view.setQuery({ match });
+    lastVisit.url = location.hash;
+    return results.restart();
+  }
+
   async function selectMatching() {
-    const filters = view.query;
+    const filters = selectable;
+    if (filters !== view.query)
+      return toast("Wait until the list has loaded.", "warn");
     /** @type {string | null | undefined} */
     let cursor;
     do {
@@ -166,7 +193,10 @@ export async function list(view) {
       return toast("Wait until all products are selected.", "warn");
     const { products } = selection;
     const { mayHaveStarted, finished } = await actionDialog(
-      { ...action, controls: (view) => action.controls?.(products, view) },
+      {
+        ...action,
+        controls: (view, leftOut) => action.controls?.(products, view, leftOut),
+      },
       products.map(({ id }) => id),
       tree,
     );

@@ -56,8 +56,13 @@ async function move(tree, id, from, to) {
   });
 }
 
-/** @param {View} view @param {Tree} tree @param {Schemas["Category"]} category */
-export async function productLists(view, tree, { key, rule, featured = [] }) {
+/** @param {View} view @param {Tree} tree @param {Schemas["Category"]} category @param {() => void} onMoved */
+export async function productLists(
+  view,
+  tree,
+  { key, rule, featured = [] },
+  onMoved,
+) {
   /** @type {Map<string, Item>} The featured products by id. */
   const known = new Map();
 
@@ -134,6 +139,7 @@ export async function productLists(view, tree, { key, rule, featured = [] }) {
     async function submit({ category }) {
       const moved = await move(tree, item.fields.id, key, category);
       toast(`Moved ${item.fields.name} to ${tree.title(category)}`);
+      onMoved();
       item.fields.categories = moved.categories;
       await checkRule([item.fields]);
       const stays = tree.isWithin(category, key) || isByRule(item.fields);

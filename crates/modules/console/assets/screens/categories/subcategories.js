@@ -17,8 +17,9 @@ class Sibling {
   }
 }
 
-/** @param {Tree} tree @param {string | null} parent @param {(tree: Tree) => unknown} onSaved */
-export function subcategories(tree, parent, onSaved) {
+/** @param {Tree} tree @param {import("./counts.js").Counts} counts @param {string | null} parent
+ * @param {(tree: Tree) => unknown} onSaved */
+export function subcategories(tree, counts, parent, onSaved) {
   const keys = () => tree.children(parent).map(({ key }) => key);
 
   /** @param {(keys: string[]) => string[]} change */
@@ -57,7 +58,7 @@ export function subcategories(tree, parent, onSaved) {
       return {
         key,
         label: name,
-        content: [content, mark],
+        content: [content, mark, counts.of(key).long],
         drags: new Sibling(key),
       };
     });

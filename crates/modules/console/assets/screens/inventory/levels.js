@@ -26,7 +26,7 @@ import {
 const REFRESH_MS = 30_000;
 const TYPING_PAUSE_MS = 250;
 const SORTS = {
-  name: "Sort by name",
+  product: "Sort by name",
   sku: "Sort by SKU",
   available: "Fewest available first",
   "-available": "Most available first",
@@ -51,7 +51,7 @@ export function levelList(view, locations, onFilter) {
   });
   const place = locationFilter(view, locations);
   const usualSort =
-    state === "low" || state === "backorder" ? "available" : "name";
+    state === "low" || state === "backorder" ? "available" : "product";
   const sort = select("sort", SORTS, view.query.get("sort") ?? usualSort, {
     "aria-label": "Sort by",
   });

@@ -10,7 +10,8 @@ import { productsById, STATUSES, unitsOf } from "../product.js";
 import { datesIn } from "../sale.js";
 
 /** @typedef {import("../../activity/dialog.js").Task} Task */
-/** @typedef {Omit<Task, "controls"> & { controls?: (products: import("./selection.js").Selected[], view: View) => Child }} Action */
+/** @typedef {import("../../activity/products.js").LeftOut} LeftOut */
+/** @typedef {Omit<Task, "controls"> & { controls?: (products: import("./selection.js").Selected[], view: View, leftOut: LeftOut) => Child }} Action */
 
 const PRICE_CHANGES = {
   "+%": "Increase by a percentage",
@@ -83,17 +84,23 @@ const categoryField = (tree, label) =>
     }),
   );
 
-/** @param {View} view @param {string[]} ids */
-const writeOffNotice = (view, ids) =>
-  region(view, {
+/** @param {View} view @param {string[]} ids @param {LeftOut} leftOut */
+function writeOffNotice(view, ids, leftOut) {
+  /** @type {import("../product.js").Item[] | undefined} */
+  let products;
+  const element = region(view, {
     async load(signal) {
-      const products = await productsById(ids, signal);
-      return unitsOf(products.flatMap(({ variants }) => variants ?? []));
+      products ??= await productsById(ids, signal);
+      const included = products.filter(({ id }) => !leftOut.ids.has(id));
+      return unitsOf(included.flatMap(({ variants }) => variants ?? []));
     },
     render: (units) =>
       units > 0 &&
       notice("warn", `This writes off ${plural(units, "unit")} in stock.`),
   });
+  leftOut.addEventListener("change", () => products && element.refresh());
+  return element;
+}
 
 /** @param {import("../../categories/model.js").Tree} tree @returns {Action[]} */
 export const actions = (tree) => [
@@ -198,11 +205,12 @@ export const actions = (tree) => [
     label: ({ changed }) => `Delete ${plural(changed, "product")}`,
     hint: "This deletes the products with their variants and images, and writes off their stock. For 30 days, you can restore them under Activity, but without their stock. If you only want to stop selling them, archive them instead.",
     // Without this scope, the server skips products that have stock.
-    controls: (products, view) =>
+    controls: (products, view, leftOut) =>
       can("stock:write") &&
       writeOffNotice(
         view,
         products.map(({ id }) => id),
+        leftOut,
       ),
     operation: () => ({ type: "delete" }),
     danger: true,

@@ -104,6 +104,7 @@ exports.settings = async (user) => {
   const { page } = user;
   await user.signIn();
   await user.link("Settings").click();
+  await user.link("API keys").click();
   await user.press("Create key");
   await page.getByLabel("stock:read").check();
   await user.audit();

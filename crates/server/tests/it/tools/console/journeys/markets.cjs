@@ -69,8 +69,10 @@ exports.marketSettings = async (user) => {
   assert.doesNotMatch(await page.locator("#view").innerText(), /market/i);
 
   await user.link("Settings").click();
+  await user.link("Markets").click();
   await user.sees("No markets");
   assert.deepEqual(await page.locator(".tabs a").allTextContents(), [
+    "Shop",
     "Markets",
     "Languages",
   ]);
@@ -218,7 +220,7 @@ exports.marketActions = async (user) => {
   await choose(user, "Market", "jp");
   await choose(user, "Change", "=");
   await user.fill({ "Percentage or amount": 5000 });
-  await user.row(/Regular price \(jp\)\s*none → ¥5,000/).waitFor();
+  await user.row(/Shirt.*none → ¥5,000/).waitFor();
   await finish();
 
   await start("Start a sale");
@@ -226,7 +228,7 @@ exports.marketActions = async (user) => {
   await user.sees("This does not reach 2 variants in market jp.");
   await user.audit();
   await choose(user, "Market", "jp");
-  await user.row(/Sale \(jp\).*¥4,000/).waitFor();
+  await user.row(/Shirt.*¥5,000 → ¥4,000/).waitFor();
   await finish();
   assert.deepEqual(await prices(user, "jp"), [4000, 4000]);
 

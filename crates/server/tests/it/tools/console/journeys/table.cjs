@@ -259,7 +259,7 @@ exports.bulk = async (user) => {
       await user.press("Start a sale");
       await control(user, "Discount in percent").waitFor();
       await page.keyboard.type("20");
-      await user.row(/Mug 00.*Sale.*€8.00/).waitFor();
+      await user.row(/Mug 00.*€10.00 → €8.00/).waitFor();
       await user.audit();
       // After the preview, one price changes, and the response to the start is lost.
       await change(user, "MUG-01", { regular_price: 5000 });
