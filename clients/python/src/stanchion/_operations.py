@@ -1611,7 +1611,7 @@ class Operations(Transport):
         in_stock: bool | None = None,
         has_image: bool | None = None,
         facet: list[str] | Set[str] | None = None,
-        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured", "stock", "-stock"] | None = None,
         limit: int | None = None,
         offset: int | None = None,
         cursor: str | None = None,
@@ -1621,6 +1621,7 @@ class Operations(Transport):
         rule: str | None = None,
         market: str | None = None,
         locale: str | None = None,
+        match: Literal["strong", "weak", "all"] | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.SearchPage:
         """Search the catalog (`GET /v1/search`).
@@ -1660,6 +1661,7 @@ class Operations(Transport):
                         "rule": rule,
                         "market": market,
                         "locale": locale,
+                        "match": match,
                     },
                 ),
                 options,
@@ -1680,7 +1682,7 @@ class Operations(Transport):
         in_stock: bool | None = None,
         has_image: bool | None = None,
         facet: list[str] | Set[str] | None = None,
-        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured", "stock", "-stock"] | None = None,
         limit: int | None = None,
         offset: int | None = None,
         cursor: str | None = None,
@@ -1690,6 +1692,7 @@ class Operations(Transport):
         rule: str | None = None,
         market: str | None = None,
         locale: str | None = None,
+        match: Literal["strong", "weak", "all"] | None = None,
         **options: Unpack[RequestOptions],
     ) -> Iterator[types.SearchItem]:
         """Iterate over the items of all pages of `search_products`."""
@@ -1716,6 +1719,7 @@ class Operations(Transport):
                 rule=rule,
                 market=market,
                 locale=locale,
+                match=match,
                 **options,
             )
             yield from page["items"]
@@ -1802,7 +1806,7 @@ class Operations(Transport):
         code: str | None = None,
         sku: list[str] | Set[str] | None = None,
         location: str | None = None,
-        sort: Literal["sku", "name", "available", "-available"] | None = None,
+        sort: Literal["sku", "name", "available", "-available", "product"] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -1847,7 +1851,7 @@ class Operations(Transport):
         code: str | None = None,
         sku: list[str] | Set[str] | None = None,
         location: str | None = None,
-        sort: Literal["sku", "name", "available", "-available"] | None = None,
+        sort: Literal["sku", "name", "available", "-available", "product"] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -3988,7 +3992,7 @@ class AsyncOperations(AsyncTransport):
         in_stock: bool | None = None,
         has_image: bool | None = None,
         facet: list[str] | Set[str] | None = None,
-        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured", "stock", "-stock"] | None = None,
         limit: int | None = None,
         offset: int | None = None,
         cursor: str | None = None,
@@ -3998,6 +4002,7 @@ class AsyncOperations(AsyncTransport):
         rule: str | None = None,
         market: str | None = None,
         locale: str | None = None,
+        match: Literal["strong", "weak", "all"] | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.SearchPage:
         """Search the catalog (`GET /v1/search`).
@@ -4037,6 +4042,7 @@ class AsyncOperations(AsyncTransport):
                         "rule": rule,
                         "market": market,
                         "locale": locale,
+                        "match": match,
                     },
                 ),
                 options,
@@ -4057,7 +4063,7 @@ class AsyncOperations(AsyncTransport):
         in_stock: bool | None = None,
         has_image: bool | None = None,
         facet: list[str] | Set[str] | None = None,
-        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured", "stock", "-stock"] | None = None,
         limit: int | None = None,
         offset: int | None = None,
         cursor: str | None = None,
@@ -4067,6 +4073,7 @@ class AsyncOperations(AsyncTransport):
         rule: str | None = None,
         market: str | None = None,
         locale: str | None = None,
+        match: Literal["strong", "weak", "all"] | None = None,
         **options: Unpack[RequestOptions],
     ) -> AsyncIterator[types.SearchItem]:
         """Iterate over the items of all pages of `search_products`."""
@@ -4093,6 +4100,7 @@ class AsyncOperations(AsyncTransport):
                 rule=rule,
                 market=market,
                 locale=locale,
+                match=match,
                 **options,
             )
             for item in page["items"]:
@@ -4184,7 +4192,7 @@ class AsyncOperations(AsyncTransport):
         code: str | None = None,
         sku: list[str] | Set[str] | None = None,
         location: str | None = None,
-        sort: Literal["sku", "name", "available", "-available"] | None = None,
+        sort: Literal["sku", "name", "available", "-available", "product"] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -4229,7 +4237,7 @@ class AsyncOperations(AsyncTransport):
         code: str | None = None,
         sku: list[str] | Set[str] | None = None,
         location: str | None = None,
-        sort: Literal["sku", "name", "available", "-available"] | None = None,
+        sort: Literal["sku", "name", "available", "-available", "product"] | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],

@@ -2169,6 +2169,17 @@ class PresentStock(TypedDict):
     """
 
 
+class PreviewedField(FieldDiff):
+    """
+    A changed field. If several variants have it, the values are those of the first.
+    """
+
+    count: int
+    """
+    Number of variants in which it changes; 1 for a field of the product.
+    """
+
+
 class Price(TypedDict):
     """
     The price that a shopper pays now. It is read-only: set `regular_price` and `sale` instead.
@@ -2934,6 +2945,10 @@ class Shop(TypedDict):
     """
     Number of decimal places of that currency by ISO 4217, for converting an amount that a user has typed to minor units.
     """
+    product_url: NotRequired[str]
+    """
+    Address of a product's page in the storefront, with `{slug}` in place of its slug; omitted unless `catalog.product_url` is set.
+    """
 
 
 class ShopFileColumn(TypedDict):
@@ -2996,6 +3011,10 @@ class ShopInput(TypedDict):
     decimals: NotRequired[int | None]
     """
     Ignored, so that you can send back the response to a `GET`.
+    """
+    product_url: NotRequired[str | None]
+    """
+    Ignored, like `decimals`.
     """
 
 
@@ -5347,6 +5366,21 @@ class PersonPatch(TypedDict):
     role: NotRequired[PersonRole]
 
 
+class PreviewedPrices(TypedDict):
+    """
+    The prices of all variants of a product.
+    """
+
+    price: PriceRange
+    """
+    What a shopper pays.
+    """
+    regular_price: PriceRange
+    """
+    The prices without a sale.
+    """
+
+
 class ProductDetails(ProductSummary):
     """
     A product without its variants.
@@ -6404,54 +6438,6 @@ class ActionPage(TypedDict):
     """
 
 
-class ActionPreview(TypedDict):
-    """
-    The effects that a bulk change or an undo would have now.
-    """
-
-    previewed_at: str
-    """
-    Time of the preview. Send it as `unchanged_since`.
-    """
-    total: int
-    """
-    Number of products.
-    """
-    checked: int
-    """
-    Number of products that the other fields cover. It is below `total` if the preview has run out of time.
-    """
-    changed: int
-    """
-    Number of products that would change.
-    """
-    changed_variants: int
-    """
-    Number of variants that would be changed, added or removed.
-    """
-    skipped: int
-    """
-    Number of products that would be skipped, as a whole or in some fields.
-    """
-    missed_by_market: NotRequired[dict[str, int]]
-    """
-    Number of variants that a sale will miss, by the key of each market that has any. For `start_sale`, they are for sale there but
-    will not get this sale, for example because they have their own price. For `end_sale`, they keep another sale there.
-    """
-    changes: list[CatalogChange]
-    """
-    The first changes, with at most 100 fields in all.
-    """
-    skips: list[SkippedChange]
-    """
-    The first 100 skipped changes.
-    """
-    warnings: list[ActionWarning]
-    """
-    Changes that are valid, but often a mistake.
-    """
-
-
 class Category(TypedDict):
     """
     A node in the category tree. It is created automatically when a product first uses it.
@@ -7143,6 +7129,45 @@ class PasswordLink(TypedDict):
     """
 
 
+class PreviewedProduct(TypedDict):
+    """
+    The effect of a bulk change or an undo on one product, or on a category that an undo concerns.
+    """
+
+    id: str
+    """
+    Its id in `product_ids`.
+    """
+    category: NotRequired[str]
+    """
+    Key of the category.
+    """
+    name: str
+    """
+    Its name; empty for an unknown product.
+    """
+    kind: NotRequired[CatalogChangeKind]
+    """
+    The kind of the change; missing if nothing changes.
+    """
+    before: NotRequired[PreviewedPrices]
+    """
+    Its prices now, in the operation's market; missing if nothing changes, or if it has none.
+    """
+    after: NotRequired[PreviewedPrices]
+    """
+    Its prices afterwards, or at the start of a scheduled sale; missing like `before`.
+    """
+    fields: list[PreviewedField]
+    """
+    The first 20 different fields that an update changes.
+    """
+    skips: list[SkippedChange]
+    """
+    The first 20 skipped changes.
+    """
+
+
 class Product(ProductDetails):
     """
     A product with its variants.
@@ -7444,6 +7469,62 @@ class VariantPatch(TypedDict):
     version: NotRequired[int | None]
     """
     The variant's `version` as you have read it. The change fails with 412 if the variant has been edited since.
+    """
+
+
+class ActionPreview(TypedDict):
+    """
+    The effects that a bulk change or an undo would have now.
+    """
+
+    previewed_at: str
+    """
+    Time of the preview. Send it as `unchanged_since`.
+    """
+    total: int
+    """
+    Number of products.
+    """
+    checked: int
+    """
+    Number of products that the other fields cover. It is below `total` if the preview has run out of time.
+    """
+    changed: int
+    """
+    Number of products that would change.
+    """
+    changed_variants: int
+    """
+    Number of variants that would be changed, added or removed.
+    """
+    skipped: int
+    """
+    Number of products that would be skipped, as a whole or in some fields.
+    """
+    missed_by_market: NotRequired[dict[str, int]]
+    """
+    Number of variants that a sale will miss, by the key of each market that has any. For `start_sale`, they are for sale there but
+    will not get this sale, for example because they have their own price. For `end_sale`, they keep another sale there.
+    """
+    products: list[PreviewedProduct]
+    """
+    The first 50 products by id, each with its old and new prices. To see the others, preview 50 `product_ids` at a time.
+    """
+    product_ids: NotRequired[list[str]]
+    """
+    For an undo, the ids of the first 25,000 checked products and categories. Send some of them back to leave out the others.
+    """
+    changes: list[CatalogChange]
+    """
+    The first changes, with at most 100 fields in all.
+    """
+    skips: list[SkippedChange]
+    """
+    The first 100 skipped changes.
+    """
+    warnings: list[ActionWarning]
+    """
+    Changes that are valid, but often a mistake.
     """
 
 

@@ -1476,6 +1476,7 @@ export class Operations extends Transport {
           "rule",
           "market",
           "locale",
+          "match",
         ],
       },
       options,

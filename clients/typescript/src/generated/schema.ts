@@ -2690,6 +2690,10 @@ export interface components {
             missed_by_market?: {
                 [key: string]: number;
             };
+            /** @description The first 50 products by id, each with its old and new prices. To see the others, preview 50 `product_ids` at a time. */
+            products: components["schemas"]["PreviewedProduct"][];
+            /** @description For an undo, the ids of the first 25,000 checked products and categories. Send some of them back to leave out the others. */
+            product_ids?: string[];
             /** @description The first changes, with at most 100 fields in all. */
             changes: components["schemas"]["CatalogChange"][];
             /** @description The first 100 skipped changes. */
@@ -5715,6 +5719,40 @@ export interface components {
              */
             on_hand: number;
         };
+        /** @description A changed field. If several variants have it, the values are those of the first. */
+        PreviewedField: components["schemas"]["FieldDiff"] & {
+            /** @description Number of variants in which it changes; 1 for a field of the product. */
+            count: number;
+        };
+        /** @description The prices of all variants of a product. */
+        PreviewedPrices: {
+            /** @description What a shopper pays. */
+            price: components["schemas"]["PriceRange"];
+            /** @description The prices without a sale. */
+            regular_price: components["schemas"]["PriceRange"];
+        };
+        /** @description The effect of a bulk change or an undo on one product, or on a category that an undo concerns. */
+        PreviewedProduct: {
+            /**
+             * Format: uuid
+             * @description Its id in `product_ids`.
+             */
+            id: string;
+            /** @description Key of the category. */
+            category?: string;
+            /** @description Its name; empty for an unknown product. */
+            name: string;
+            /** @description The kind of the change; missing if nothing changes. */
+            kind?: components["schemas"]["CatalogChangeKind"];
+            /** @description Its prices now, in the operation's market; missing if nothing changes, or if it has none. */
+            before?: components["schemas"]["PreviewedPrices"];
+            /** @description Its prices afterwards, or at the start of a scheduled sale; missing like `before`. */
+            after?: components["schemas"]["PreviewedPrices"];
+            /** @description The first 20 different fields that an update changes. */
+            fields: components["schemas"]["PreviewedField"][];
+            /** @description The first 20 skipped changes. */
+            skips: components["schemas"]["SkippedChange"][];
+        };
         /** @description The price that a shopper pays now. It is read-only: set `regular_price` and `sale` instead. */
         Price: {
             /**
@@ -6800,6 +6838,11 @@ export interface components {
              * @example 2
              */
             decimals: number | null;
+            /**
+             * @description Address of a product's page in the storefront, with `{slug}` in place of its slug; omitted unless `catalog.product_url` is set.
+             * @example https://shop.example/products/{slug}
+             */
+            product_url?: string;
         };
         /** @description A column of a CSV file. */
         ShopFileColumn: {
@@ -6877,6 +6920,8 @@ export interface components {
              * @description Ignored, so that you can send back the response to a `GET`.
              */
             decimals?: number | null;
+            /** @description Ignored, like `decimals`. */
+            product_url?: string | null;
         };
         /** @description A change that a bulk change or an undo leaves out. */
         SkippedChange: {
@@ -8551,6 +8596,9 @@ export type PersonRole = components['schemas']['PersonRole'];
 export type Policy = components['schemas']['Policy'];
 export type PolicyInput = components['schemas']['PolicyInput'];
 export type PresentStock = components['schemas']['PresentStock'];
+export type PreviewedField = components['schemas']['PreviewedField'];
+export type PreviewedPrices = components['schemas']['PreviewedPrices'];
+export type PreviewedProduct = components['schemas']['PreviewedProduct'];
 export type Price = components['schemas']['Price'];
 export type PriceChange = components['schemas']['PriceChange'];
 export type PriceHistory = components['schemas']['PriceHistory'];
@@ -22084,8 +22132,8 @@ export interface operations {
                 has_image?: boolean;
                 /** @description Up to 16 facets to count: names of attributes or options, `category`, or `*` for the eight most common attributes of the matches */
                 facet?: string[];
-                /** @description Sort order; default `relevance` with `q`, otherwise `featured` with one `category`, otherwise `newest`. `featured` needs exactly one `category` */
-                sort?: "name" | "-name" | "price" | "-price" | "newest" | "relevance" | "popular" | "featured";
+                /** @description Sort order; default `relevance` with `q`, otherwise `featured` with one `category`, otherwise `newest`. `featured` needs exactly one `category`. `stock` and `-stock` order by the units on hand of all variants, which are read from the database, and require `catalog:write` and `stock:read` */
+                sort?: "name" | "-name" | "price" | "-price" | "newest" | "relevance" | "popular" | "featured" | "stock" | "-stock";
                 /** @description Maximum number of items; default 24 */
                 limit?: number;
                 /** @description Number of items to skip, for page numbers */
@@ -22104,6 +22152,8 @@ export interface operations {
                 market?: string;
                 /** @description A language tag such as `fr-CH`. The search then uses that language's words and order of names, and translates the results. Filters keep their original values */
                 locale?: string;
+                /** @description `strong` finds what a shopper's search counts as a result, in any requested status. `weak` finds only the rest, such as matches in a description, or a draft that a category's rule would add. The default is `all` with `status` or `sku`, and otherwise `strong`. Requires `catalog:write` */
+                match?: "strong" | "weak" | "all";
             };
             header?: never;
             path?: never;
@@ -23337,7 +23387,7 @@ export interface operations {
                  */
                 location?: string;
                 /** @description Order; default `sku` */
-                sort?: "sku" | "name" | "available" | "-available";
+                sort?: "sku" | "name" | "available" | "-available" | "product";
                 /** @description Maximum number of stock levels; default 50 */
                 limit?: number;
                 /** @description `next_cursor` of the previous page */
