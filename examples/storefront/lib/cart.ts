@@ -1,4 +1,5 @@
 // The cart lives in a cookie. Shoppers can edit it, so it has no prices, and is validated whenever it is read.
+import { createHash } from "node:crypto";
 import { cookies } from "next/headers";
 import type { Line } from "stanchion-client";
 import { getView } from "./catalog";
@@ -50,6 +51,15 @@ export async function saveCart(lines: Line[], sessionId?: string) {
   const cart: Cart = { id: crypto.randomUUID(), lines, sessionId };
   const secure = shopUrl("/").startsWith("https:");
   (await cookies()).set("cart", JSON.stringify(cart), { httpOnly: true, sameSite: "lax", secure, maxAge: 30 * 24 * 3600 });
+}
+
+/**
+ * Returns the number by which the shopper and the warehouse know an order. A repeated checkout has to send the same one, so it is derived
+ * from the cart. Two orders can get the same number by chance; a shop with a database would count up instead.
+ */
+export function orderNumberOf(cartId: string) {
+  const hash = createHash("sha256").update(cartId).digest().readUIntBE(0, 6);
+  return String(1_000_000_000 + (hash % 9_000_000_000));
 }
 
 /** Adds the current prices in the shopper's country, which never come from a cache. A line that is not for sale there has no `offer`. */

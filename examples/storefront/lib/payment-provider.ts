@@ -14,7 +14,7 @@ export interface Session {
   expiresAt: number;
   currency: Currency;
   lines: { sku: string; quantity: number; name: string; amount: number }[];
-  metadata: { reservationId: string; etag: string; market?: string };
+  metadata: { reservationId: string; etag: string; orderNumber: string; market?: string };
 }
 
 // Next.js loads a module once for pages and once for route handlers, and both need the same sessions.

@@ -3,7 +3,7 @@
 // Each action returns a message for the shopper if it fails.
 import { redirect } from "next/navigation";
 import { etagOf, InsufficientStockError, type Line } from "stanchion-client";
-import { fitsInCookie, isValidLine, MAX_QUANTITY, priceLines, readCart, saveCart } from "@/lib/cart";
+import { fitsInCookie, isValidLine, MAX_QUANTITY, orderNumberOf, priceLines, readCart, saveCart } from "@/lib/cart";
 import { getCurrency } from "@/lib/catalog";
 import { getMarket, localPath } from "@/lib/edition";
 import { closeSession, createSession } from "@/lib/payment-provider";
@@ -51,11 +51,12 @@ export async function checkOut() {
   const lines = await priceLines(cart.lines);
   if (lines.some((line) => !line.offer)) return refuse(cart.lines, "Please remove the items that are not available.");
 
+  const orderNumber = orderNumberOf(cart.id);
   let reservation;
   try {
     // A form that is submitted twice has the same cart id both times, so it gets one reservation and one payment session.
     reservation = await stanchion.createReservation(
-      { lines: cart.lines, ttl_seconds: HOLD_SECONDS },
+      { lines: cart.lines, ttl_seconds: HOLD_SECONDS, reference: orderNumber },
       { idempotencyKey: `cart-${cart.id}` },
     );
   } catch (error) {
@@ -71,7 +72,7 @@ export async function checkOut() {
     expiresAt: Date.parse(reservation.expires_at) - WEBHOOK_MARGIN_MS,
     currency,
     lines: lines.map(({ sku, quantity, name, amount }) => ({ sku, quantity, name, amount })),
-    metadata: { reservationId: reservation.id, etag: etagOf(reservation), market },
+    metadata: { reservationId: reservation.id, etag: etagOf(reservation), orderNumber, market },
   });
   await saveCart(cart.lines, session.id);
   redirect(await localPath(`/pay/${session.id}`));

@@ -243,6 +243,8 @@ async function competeForLastUnit(first) {
   assert.equal(await stateOf(order), "held");
   await winner.press("Pay now");
   await winner.sees(".cart-link, h1, .total", "Cart 0", "Thank you for your order", "Total €39.00");
+  assert.match(order.reference, /^\d{10}$/);
+  await winner.sees(".panel > .muted", `Order #${order.reference}`);
   await winner.audit();
   paidOrderUrl = `${shopUrl}/orders/${id}`;
   for (const status of ["paid", "expired"]) assert.equal(await reportPayment(status, order, { id }), 204);

@@ -26,7 +26,7 @@ export default async function OrderPage({ params }: PageProps<"/orders/[id]">) {
       <h1 aria-live="polite">{heading}</h1>
       {session.status === "refunded" && <p>Sorry, an item became unavailable while you were paying.</p>}
       {session.status === "paid" && !order?.confirmed_at && <Refresh />}
-      <p className="muted">Order {session.metadata.reservationId}</p>
+      <p className="muted">Order #{session.metadata.orderNumber}</p>
       <Receipt lines={session.lines} currency={session.currency} />
       <Link className="button" href="/">
         Continue shopping
