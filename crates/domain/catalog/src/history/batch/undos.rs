@@ -92,7 +92,7 @@ impl Batch {
             (ChangeKind::Created | ChangeKind::Restored, None) | (ChangeKind::Deleted, Some(_)) => {
             }
             (_, None) if newest.subject.kind != ChangeKind::Deleted => {
-                planned.skip(SkipReason::Missing)
+                planned.skip(SkipReason::Missing);
             }
             (_, None) => match item.remains {
                 None => planned.skip(SkipReason::Expired),
