@@ -7160,7 +7160,7 @@ class PreviewedProduct(TypedDict):
     """
     fields: list[PreviewedField]
     """
-    The first 20 different fields that an update changes.
+    The first 20 different fields that an update changes, or that an undo changes in the stock.
     """
     skips: list[SkippedChange]
     """

@@ -5748,7 +5748,7 @@ export interface components {
             before?: components["schemas"]["PreviewedPrices"];
             /** @description Its prices afterwards, or at the start of a scheduled sale; missing like `before`. */
             after?: components["schemas"]["PreviewedPrices"];
-            /** @description The first 20 different fields that an update changes. */
+            /** @description The first 20 different fields that an update changes, or that an undo changes in the stock. */
             fields: components["schemas"]["PreviewedField"][];
             /** @description The first 20 skipped changes. */
             skips: components["schemas"]["SkippedChange"][];
