@@ -119,6 +119,9 @@ pub enum Invalid {
     /// The retention is shorter than [`MIN_RETENTION`](crate::MIN_RETENTION).
     #[error("the ledger must be kept for at least 45 days")]
     Retention,
+    /// The time zone is unknown.
+    #[error("the time zone must be an IANA name, such as `Europe/Berlin`")]
+    TimeZone,
     /// The idempotency key is empty or too long, or contains a NUL.
     #[error("an idempotency key must have 1 to 255 characters")]
     Key,

@@ -22,6 +22,7 @@ mod observe;
 mod request;
 mod reservation_movements;
 mod retention;
+mod sales;
 mod stock;
 mod strategy;
 mod sweep;
@@ -48,6 +49,7 @@ pub use request::{
 };
 pub use reservation_movements::{ReservationMovement, ReservationMovements};
 pub use retention::{MIN_RETENTION, OpeningBalance, Removed, Retention};
+pub use sales::{Calendar, Day, RATE_DAYS, SalesProgress, SalesTotals};
 pub use stanchion_kernel::{Timestamp, Uuid};
 pub use stanchion_store::idempotency::IdempotencyKey;
 pub use stanchion_store::{Store, StoreConfig, StoreError, Transaction, Tx};

@@ -58,6 +58,16 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "late_reports",
             sql: include_str!("../migrations/sqlite/0004_late_reports.sql"),
         },
+        Migration {
+            version: 5,
+            name: "sales",
+            sql: include_str!("../migrations/sqlite/0005_sales.sql"),
+        },
+        Migration {
+            version: 6,
+            name: "untallied_orders",
+            sql: include_str!("../migrations/sqlite/0006_untallied_orders.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -79,6 +89,16 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 4,
             name: "late_reports",
             sql: include_str!("../migrations/postgres/0004_late_reports.sql"),
+        },
+        Migration {
+            version: 5,
+            name: "sales",
+            sql: include_str!("../migrations/postgres/0005_sales.sql"),
+        },
+        Migration {
+            version: 6,
+            name: "untallied_orders",
+            sql: include_str!("../migrations/postgres/0006_untallied_orders.sql"),
         },
     ],
 };

@@ -399,6 +399,7 @@ fn not_valid(invalid: &Invalid) -> Problem {
         Invalid::LocationName => "/name".to_owned(),
         Invalid::SameLocation => "/to".to_owned(),
         Invalid::Quantity => "/quantity".to_owned(),
+        Invalid::TimeZone => "/time_zone".to_owned(),
         Invalid::Sku | Invalid::Key | _ => String::new(),
     };
     Problem::invalid(pointer, invalid)

@@ -343,6 +343,8 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     let mut paths = fill(&server).await;
     paths.extend(fill_inventory(&server).await);
     paths.extend(fill_orders(&server).await);
+    let is_counted = |report: &Value| report["pending_orders"] == 0;
+    server.until("/v1/reports/sales", is_counted).await;
     let rare = include_str!("backup/rare_rows.sql");
     site.connect().execute_batch(rare).expect("rare rows");
     let before = state(&server, &paths).await;

@@ -1,7 +1,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{BACKORDER, DEFAULT_LOCATION, Line};
+use super::{BACKORDER, DEFAULT_LOCATION, Line, MAX_QUANTITY, is_sku};
 
 /// A line of a reservation, or a component of such a line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -125,8 +125,13 @@ impl HeldLine {
         self.backordered = self.parts().iter().map(lacking).max().unwrap_or_default();
     }
 
+    /// Whether a stored line is within its bounds, and adds up.
+    pub(crate) fn is_valid(&self) -> bool {
+        is_sku(&self.sku) && self.quantity <= MAX_QUANTITY && self.adds_up()
+    }
+
     /// Whether the quantities of a stored line agree with each other.
-    pub(crate) fn adds_up(&self) -> bool {
+    fn adds_up(&self) -> bool {
         let is_ordered = |low, middle, high| 0 <= low && low <= middle && middle <= high;
         let part_adds_up = |part: &Self| {
             let mut allocations = part.allocations.iter();

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use super::{HeldLine, Line, MAX_LINES, MAX_QUANTITY, is_sku};
+use super::{HeldLine, Line, MAX_LINES};
 
 /// The state of a reservation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
@@ -145,9 +145,7 @@ impl Reservation {
         if !(1..=MAX_LINES).contains(&self.lines.len()) {
             return Err(format!("a reservation has {} lines", self.lines.len()));
         }
-        let is_valid =
-            |line: &HeldLine| is_sku(&line.sku) && line.quantity <= MAX_QUANTITY && line.adds_up();
-        match self.lines.iter().find(|line| !is_valid(line)) {
+        match self.lines.iter().find(|line| !line.is_valid()) {
             Some(line) => Err(format!("the quantities of {} do not add up", line.sku)),
             None => Ok(self),
         }

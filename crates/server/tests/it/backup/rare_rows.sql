@@ -54,3 +54,8 @@ INSERT INTO stanchion_catalog_deleted_images (id, image_id, image, is_restored)
 VALUES (x'ffffffff000070008000000000000004', x'ffffffff000070008000000000000005', '{}', 1);
 INSERT INTO stanchion_catalog_run_items (action_id, product_id, is_refused, skips)
 SELECT action_id, randomblob(16), 1, '[{"name":"Mütze","reason":"refused","detail":"It cannot be changed."}]' FROM stanchion_catalog_runs;
+INSERT INTO stanchion_stock_sales_settings (id, time_zone) VALUES (1, 'Europe/Berlin');
+-- The high version keeps the servers from changing these rows when they start.
+INSERT OR REPLACE INTO stanchion_stock_times_on_sale
+SELECT coalesce(f.sku, s.sku), coalesce(f.epoch, s.epoch), s.sku, 1000000, 1700000000, '{"1600000000":60}', 60, 1600000000
+FROM stanchion_stock_stock AS s LEFT JOIN stanchion_stock_former_skus AS f ON f.present_sku = s.sku AND f.position = 0;

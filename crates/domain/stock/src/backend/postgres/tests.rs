@@ -11,6 +11,7 @@ use super::view::UNCOUNTED;
 use super::write::{UPDATE_RESERVATIONS, UPDATE_ROWS, UPDATE_TOTALS};
 use super::{AUDIT, PRUNE};
 use crate::backend::plans::{ROWS, SHARED, migrated};
+use crate::sales;
 
 const FILL: &str = "
 INSERT INTO stanchion_stock.stock SELECT 'S-' || n, 100, 1, 2, 0, now() FROM generate_series(1, :rows) AS n;
@@ -99,7 +100,11 @@ async fn every_statement_uses_an_index() {
         .await;
     database.psql("VACUUM ANALYZE").await;
     database.assert_indexed(&statements(), &ALL).await;
-    let shared = SHARED.map(|(sql, index)| (for_postgres(sql), index));
+    let shared: Vec<_> = SHARED
+        .into_iter()
+        .chain(sales::INDEXED)
+        .map(|(sql, index)| (for_postgres(sql), index))
+        .collect();
     // These read an index from a cursor on, up to a limit.
     database
         .assert_indexed(

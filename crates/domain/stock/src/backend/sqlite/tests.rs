@@ -8,6 +8,7 @@ use super::read::{
 use super::write::{CHANGE, UPDATE, UPDATE_DETAILED};
 use super::{AUDIT, PRUNE};
 use crate::backend::plans::{ROWS, SHARED, migrated};
+use crate::sales;
 
 const FILL: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < :rows)
@@ -56,12 +57,18 @@ async fn every_statement_uses_an_index() {
         2,
         "{plan}"
     );
-    for (sql, _) in SHARED {
+    for (sql, _) in SHARED.into_iter().chain(sales::INDEXED) {
         let plan = file.plan(for_sqlite(sql));
-        // These are the results of subqueries, and not tables.
-        let tables = ["SCAN page", "SCAN search", "SCAN CONSTANT ROW"]
-            .iter()
-            .fold(plan.clone(), |plan, step| plan.replace(step, ""));
+        // These are the results of subqueries or parameters, and not tables.
+        let tables = [
+            "SCAN page",
+            "SCAN search",
+            "SCAN CONSTANT ROW",
+            "SCAN c VIRTUAL",
+            "SCAN json_each",
+        ]
+        .iter()
+        .fold(plan.clone(), |plan, step| plan.replace(step, ""));
         assert!(
             !tables.contains("SCAN") && !plan.contains("FOR ORDER BY"),
             "{sql}\n{plan}"
