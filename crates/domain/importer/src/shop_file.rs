@@ -35,9 +35,12 @@ pub use self::mapping::{Column, MappedColumn, Mapping};
 pub use self::plain::{read_plain_rows, write_plain_row};
 pub(crate) use self::prices::has_ended;
 pub use self::reader::Reader;
-pub use self::sheet::{Sheet, SheetColumns, SheetStock};
+pub use self::sheet::cells::{protect as protect_cell, write_amount};
+pub use self::sheet::{Sheet, SheetColumns, SheetStock, line as write_row};
 use self::table::Row;
 
+/// The start of our CSV files. Without it, Excel reads them in the legacy encoding of the computer.
+pub const BYTE_ORDER_MARK: &str = "\u{FEFF}";
 /// Number of bytes at the start of a file that [`detect`] needs.
 pub const DETECT_BYTES: usize = 64 * 1024;
 /// Largest number of images of a product that are read: the limit of Shopify.

@@ -8,14 +8,11 @@ use futures_util::stream::BoxStream;
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use stanchion_catalog::{Audience, Catalog, CatalogError, Product};
 use stanchion_importer::export_pages;
-use stanchion_importer::shop_file::{SheetColumns, SheetStock};
+use stanchion_importer::shop_file::{BYTE_ORDER_MARK, SheetColumns, SheetStock};
 use stanchion_kernel::Uuid;
 use stanchion_stock::{DEFAULT_LOCATION, Locations, Stock};
 
 use crate::products::import::to_catalog;
-
-/// Without it, Excel reads the file in the legacy encoding of the computer.
-pub(crate) const BYTE_ORDER_MARK: &str = "\u{FEFF}";
 
 /// Exports the products with these `ids`, or without any the whole catalog, as CSV with one row for each variant. With `stock` it has the
 /// two columns of quantities, and the time at which they were read.

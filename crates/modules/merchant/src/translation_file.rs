@@ -3,9 +3,9 @@
 use std::io::{Read, Seek};
 
 use stanchion_catalog::translating::{TranslationInput, TranslationRow, is_version};
-use stanchion_importer::shop_file::{ShopFileError, read_plain_rows, write_plain_row};
-
-use crate::sheet::BYTE_ORDER_MARK;
+use stanchion_importer::shop_file::{
+    BYTE_ORDER_MARK, ShopFileError, read_plain_rows, write_plain_row,
+};
 
 /// Largest number of filled rows in a file.
 const MAX_ROWS: usize = 500_000;

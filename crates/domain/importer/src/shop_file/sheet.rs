@@ -21,7 +21,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 pub(super) use self::columns::column;
 use self::columns::{PRICE, market_column};
-pub(super) use self::export::line;
+pub use self::export::line;
 pub use self::export::{SheetColumns, SheetStock};
 use self::product::SheetProduct;
 use self::row::SheetRow;

@@ -166,7 +166,8 @@ fn is_special(cell: &str) -> bool {
             && cell.contains(char::is_numeric))
 }
 
-pub(crate) fn protect(cell: String) -> String {
+/// Puts an apostrophe before a text that a spreadsheet would run as a formula, or change to a number or a date.
+pub fn protect(cell: String) -> String {
     let is_integer = cell.len() <= MAX_DIGITS
         && cell
             .parse::<u64>()
@@ -231,7 +232,7 @@ pub(super) fn read_flag(cell: &str) -> Result<bool, &'static str> {
 }
 
 /// Writes minor units as a decimal number. Three decimals are protected, because in many countries `1.299` is more than a thousand.
-pub(super) fn write_amount(amount: i64, code: &str) -> String {
+pub fn write_amount(amount: i64, code: &str) -> String {
     let text = currency::decimal(amount, code);
     match currency::decimals(code) {
         0 => protect(text),

@@ -209,7 +209,8 @@ fn time_cell(time: Timestamp) -> String {
     cells::protect(cells::text(&json!(time)).replace(".000000Z", "Z"))
 }
 
-pub(crate) fn line(cells: impl Iterator<Item = impl AsRef<[u8]>>) -> Vec<u8> {
+/// Writes a row of a CSV file, with its cells as they are.
+pub fn line(cells: impl Iterator<Item = impl AsRef<[u8]>>) -> Vec<u8> {
     let mut writer = csv::WriterBuilder::new()
         .terminator(csv::Terminator::CRLF)
         .from_writer(Vec::new());
