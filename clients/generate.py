@@ -72,6 +72,13 @@ def split_translations(document: Json) -> None:
     document["x-repeatable"].append("import_translations")
 
 
+def drop_report_files(document: Json) -> None:
+    """A report's method returns JSON. Its CSV is for people, who download it from the console."""
+    for path, item in document["paths"].items():
+        if path.startswith("/v1/reports/") and "parameters" in item["get"]:
+            item["get"]["parameters"] = [parameter for parameter in item["get"]["parameters"] if parameter["name"] != "format"]
+
+
 class Operation:
     """The facts about an operation that both languages need."""
 
@@ -97,10 +104,12 @@ class Operation:
             lines = schemas[name_of(lines["allOf"][0])]
         self.is_cart = name_of(lines.get("items", {})) == "Line"
         self.read_responses(operation["responses"])
-        items = schemas.get(self.result, {}).get("properties", {}).get("items")
+        # A report's own fields are the last part of an `allOf`.
+        result = schemas.get(self.result, {})
+        items = result.get("allOf", [result])[-1].get("properties", {}).get("items")
         has_cursor = any(parameter["name"] == "cursor" for parameter in self.query)
         self.item = name_of(items["items"]) if has_cursor else ""
-        self.iterator = "iterate_" + ("search" if self.id == "search_products" else self.id.removeprefix("list_"))
+        self.iterator = "iterate_" + ("search" if self.id == "search_products" else self.id.removeprefix("list_").removeprefix("get_"))
 
     def read_body(self, body: Json) -> None:
         content = body.get("content", {})
@@ -268,6 +277,7 @@ def files(directory: Path) -> dict[str, str]:
     add_events(schemas)
     split_changes(schemas)
     split_translations(document)
+    drop_report_files(document)
     extended = directory / DOCUMENT.name
     extended.write_text(json.dumps(document, ensure_ascii=False), "utf-8")
     operations = [Operation(method, path, each, document) for path, item in document["paths"].items() for method, each in item.items()]

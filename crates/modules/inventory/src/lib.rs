@@ -3,6 +3,7 @@
 mod audit;
 mod module;
 mod problems;
+mod reports;
 mod routes;
 mod sales;
 mod stock_list;

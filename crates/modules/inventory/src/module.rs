@@ -4,12 +4,14 @@ use async_trait::async_trait;
 use stanchion_shop::Shop;
 use stanchion_web::{Host, Module, Route};
 
+use crate::reports::Reports;
 use crate::{Sales, tasks};
 
 /// The stock, the locations and the reservations of a shop.
 pub struct Inventory {
     pub(crate) shop: Shop,
     pub(crate) sales: Sales,
+    pub(crate) reports: Reports,
 }
 
 impl Inventory {
@@ -18,6 +20,7 @@ impl Inventory {
         Self {
             shop: shop.clone(),
             sales: Sales::new(shop.clone()),
+            reports: Reports::new(&shop.host().store),
         }
     }
 }

@@ -66,7 +66,9 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::BUNDLE_CONFLICT, ProblemKind::PRECONDITION_FAILED,
         ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
     ];
-    /// Problems of setting the default low-stock threshold.
+    /// Problems of the report of daily sales.
+    SalesReportProblems = [ProblemKind::NOT_FOUND];
+    /// Problems of setting the default low-stock threshold, or the time zone.
     PutStockSettingsProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
     ];

@@ -1,8 +1,9 @@
-//! The routes of stock, locations and reservations.
+//! The routes of stock, locations, reservations and reports.
 
 mod extract;
 mod locations;
 mod replay;
+mod reports;
 mod reservations;
 mod response_shapes;
 mod stock;
@@ -20,7 +21,14 @@ use crate::Inventory;
 const SELL: Access = Key(StockWrite);
 
 pub(crate) fn all() -> Vec<Route<Arc<Inventory>>> {
-    [of_locations(), of_stock(), of_orders(), of_stock_settings()].concat()
+    [
+        of_locations(),
+        of_stock(),
+        of_orders(),
+        of_stock_settings(),
+        of_reports(),
+    ]
+    .concat()
 }
 
 fn of_locations() -> Vec<Route<Arc<Inventory>>> {
@@ -123,5 +131,21 @@ fn of_stock_settings() -> Vec<Route<Arc<Inventory>>> {
         ),
         Route::new(routes!(stock::settings::put_stock_settings), SELL, Writes)
             .accepts_response(response_shapes::stock_settings()),
+    ]
+}
+
+/// A report that reads all variants is bulk work, so that its time does not lower the limit of ordinary lists.
+fn of_reports() -> Vec<Route<Arc<Inventory>>> {
+    use reports::{sales, settings, stock};
+    const READ: Access = Key(StockRead);
+    vec![
+        Route::new(routes!(sales::get_sales_report), READ, Lists).compressed(),
+        Route::new(routes!(sales::get_best_sellers_report), READ, Bulk).compressed(),
+        Route::new(routes!(sales::get_unsold_report), READ, Bulk).compressed(),
+        Route::new(routes!(stock::get_stock_value_report), READ, Bulk).compressed(),
+        Route::new(routes!(stock::get_reorder_report), READ, Bulk).compressed(),
+        Route::new(routes!(settings::get_report_settings), READ, Reads),
+        Route::new(routes!(settings::put_report_settings), SELL, Writes)
+            .accepts_response(response_shapes::report_settings()),
     ]
 }

@@ -1,13 +1,14 @@
 //! The background tasks of the inventory.
 
 mod quantities;
+mod sales;
 mod stock;
 
 use std::time::Duration;
 
 use stanchion_shop::Shop;
 
-/// Starts the tasks. They also run while the switch `read-only` is enabled, so that reservations still expire.
+/// Starts the tasks. Reservations still expire while the switch `read-only` is enabled.
 pub(crate) fn start(shop: &Shop) {
     let host = shop.host();
     let stock = shop.stock();
@@ -19,6 +20,13 @@ pub(crate) fn start(shop: &Shop) {
         host.store.clone(),
         quantities::announce,
     );
+    background.clean_up(
+        "sales-totals",
+        sales::TALLY_INTERVAL,
+        shop.clone(),
+        sales::tally,
+    );
+    background.run("times-on-sale", shop.clone(), sales::trace);
     background.run("stock-unshipped", stock.clone(), stock::measure_unshipped);
     background.run("stock-threshold", shop.clone(), stock::apply_threshold);
     if let Some(days) = shop.settings().stock.retention_days {

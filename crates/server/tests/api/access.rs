@@ -142,13 +142,16 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             problem(response, "forbidden").await["scope"],
             needed.as_str()
         );
-        let with = world.key(&[needed]).await;
+        // The stock's value reveals both quantities and costs.
+        let for_costs = (route.path == "/v1/reports/stock-value").then_some(Scope::CatalogWrite);
+        let scopes: Vec<_> = [needed].into_iter().chain(for_costs).collect();
+        let with = world.key(&scopes).await;
         let response = request().bearer_auth(&with).fetch().await;
         let refused =
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 146, "check the access of the new route");
+    assert_eq!(checked, 153, "check the access of the new route");
 }
 
 #[tokio::test]

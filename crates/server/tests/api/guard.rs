@@ -106,6 +106,7 @@ fn valid_body(route: &str) -> (&'static str, serde_json::Value) {
             json!({"operation": {"type": "end_sale"}}),
         ),
         "POST /v1/translations" => ("application/json", json!({"items": []})),
+        "PUT /v1/reports/settings" => ("application/json", json!({"time_zone": "UTC"})),
         "PUT /v1/shop" => ("application/json", json!({"currency": "EUR"})),
         "PUT /v1/stock-settings" => ("application/json", json!({"low_stock": 1})),
         "PUT /v1/locations/{code}" => ("application/json", json!({"name": "A"})),
@@ -129,7 +130,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
         // An operator who has paused a wrong bulk change must be able to end it.
         .filter(|route| route.path != "/v1/actions/{id}/cancel")
         .collect();
-    assert_eq!(writes.len(), 38);
+    assert_eq!(writes.len(), 39);
     for (route, has_key) in writes
         .iter()
         .flat_map(|route| [(route, false), (route, true)])

@@ -173,6 +173,7 @@ impl Shop {
                 json!({"currency": "CHF", "rounding": {"step": 5}}),
             ),
             "/v1/products/{product}" => (PRODUCT, json!({"name": "Lamp kit", "version": 1})),
+            "/v1/reports/settings" => (resource, json!({"time_zone": "Europe/Berlin"})),
             "/v1/search/synonyms" => (resource, json!({"groups": [["lamp", "light"]]})),
             "/v1/shop" => (resource, json!({"currency": "EUR"})),
             "/v1/stock-settings" => (resource, json!({"low_stock": 0})),

@@ -12,6 +12,7 @@ mod orders;
 mod payments;
 mod problems;
 mod products;
+mod reports;
 mod reservations;
 mod shelf_rules;
 mod shelves;

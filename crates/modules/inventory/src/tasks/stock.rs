@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use stanchion_guard::Switch;
 use stanchion_shop::Shop;
-use stanchion_stock::{DefaultThreshold, Removed, Retention, Stock};
+use stanchion_stock::{DefaultThreshold, Removed, Retention, SalesTotals, Stock};
 use stanchion_web::Background;
 
 /// Interval at which expired reservations are released.
@@ -38,13 +38,16 @@ pub(crate) async fn measure_unshipped(stock: Stock) {
     }
 }
 
-/// Removes the part of the ledger that is older than `keep`, forever. It pauses while the switch `read-only` is enabled.
+/// Removes the part of the ledger that is older than `keep`, forever. It pauses while the switch `read-only` is enabled, and while the
+/// reports still have to count such old orders, as after an upgrade.
 pub(crate) async fn retain(shop: Shop, keep: Duration) {
     let host = shop.host();
     let retention = Retention::new(&shop.host().store);
     loop {
         let mut pause = PRUNE_INTERVAL;
-        if !host.guard.mitigations.switch(&Switch::ReadOnly).is_enabled {
+        if !host.guard.mitigations.switch(&Switch::ReadOnly).is_enabled
+            && has_counted(&shop, keep).await
+        {
             match retention.apply(keep).await {
                 Ok(Removed {
                     movements,
@@ -64,6 +67,16 @@ pub(crate) async fn retain(shop: Shop, keep: Duration) {
         }
         tokio::time::sleep(pause).await;
     }
+}
+
+/// Whether the totals of the reports contain all orders that are older than `age`.
+async fn has_counted(shop: &Shop, age: Duration) -> bool {
+    let progress = SalesTotals::new(&shop.host().store).progress().await;
+    progress.is_ok_and(|progress| {
+        progress
+            .oldest_pending
+            .is_none_or(|oldest| progress.now.since(oldest) < age)
+    })
 }
 
 /// Copies a changed default threshold to the SKUs, forever. It pauses while the switch `read-only` is enabled.

@@ -1,0 +1,14 @@
+-- The variants that are older than $6, and have not sold since the day $5. Those with units must have been on sale since the time $7, in
+-- seconds, or a best seller would be listed when it is restocked after a long wait.
+, candidates AS MATERIALIZED (
+    SELECT sku, first_sku, first_epoch, CASE WHEN has_units THEN on_hand END AS on_hand, (
+        SELECT d.day FROM stanchion_stock.daily_sales AS d
+        WHERE d.sku = first_sku AND d.epoch = first_epoch AND d.sold + d.demand > 0 ORDER BY d.day DESC LIMIT 1
+    ) AS last_day
+    FROM skus WHERE created_at + $6 <= now() AND CASE WHEN has_units THEN available > 0 ELSE is_for_sale END
+), listed AS (
+    SELECT sku, on_hand, last_day, -coalesce(on_hand, 0) AS place FROM candidates
+    WHERE (last_day IS NULL OR last_day < $5) AND (on_hand IS NULL OR (
+        SELECT t.since <= $7 FROM stanchion_stock.times_on_sale AS t WHERE t.sku = first_sku AND t.epoch = first_epoch
+    ))
+)

@@ -1,0 +1,120 @@
+//! Six weeks of a shop whose true demand is known. Customers who find a product sold out leave no trace.
+
+use std::time::Duration;
+
+use serde_json::json;
+use stanchion_stock::{Adjust, Confirm, Lines, Reserve};
+
+use super::super::shop::{Shop, one_line};
+
+const STEPS_A_DAY: u64 = 2;
+const STEPS: u64 = 42 * STEPS_A_DAY;
+
+struct Article {
+    sku: &'static str,
+    /// The largest demand in one step. All smaller ones, down to 1, are as likely.
+    largest_demand: u64,
+    /// The steps between two deliveries, and their units.
+    delivery: (u64, i64),
+    /// The true demand for each day, with that for bundles.
+    daily_demand: f64,
+}
+
+const ARTICLES: [Article; 4] = [
+    // Never sold out.
+    Article {
+        sku: "STEADY",
+        largest_demand: 5,
+        delivery: (14, 60),
+        daily_demand: 6.0,
+    },
+    // Sold out for more than half of each week.
+    Article {
+        sku: "SCARCE",
+        largest_demand: 9,
+        delivery: (14, 30),
+        daily_demand: 10.0,
+    },
+    // Sold out for the last five weeks.
+    Article {
+        sku: "GONE",
+        largest_demand: 7,
+        delivery: (STEPS, 50),
+        daily_demand: 8.0,
+    },
+    // Each step also has a customer for a kit with two of them.
+    Article {
+        sku: "PART",
+        largest_demand: 1,
+        delivery: (14, 50),
+        daily_demand: 6.0,
+    },
+];
+
+on_both_databases! { the_reorder_list_finds_the_true_demand }
+
+async fn the_reorder_list_finds_the_true_demand(shop: Shop) {
+    for article in &ARTICLES {
+        shop.create_product(article.sku, json!({})).await;
+    }
+    shop.create_product("KIT", json!({"components": one_line("PART", 2)}))
+        .await;
+    for step in 0..STEPS {
+        // These are the customers since the last step, so they come before its deliveries.
+        if step > 0 {
+            buy(&shop, "KIT", 1).await;
+        }
+        for article in &ARTICLES {
+            // The factor shares no divisor with any of the demands, so each quantity comes in turn.
+            buy(&shop, article.sku, 1 + step * 13 % article.largest_demand).await;
+            let (interval, units) = article.delivery;
+            if step % interval == 0 {
+                let delivery = Adjust::new(article.sku, units);
+                shop.world.stock.adjust(delivery, None).await.unwrap();
+            }
+        }
+        shop.backdate(Duration::from_hours(24 / STEPS_A_DAY * (STEPS - step)))
+            .await;
+        // The first run finds two weeks in the ledger, and each later one continues from there.
+        if step >= 28 && step % 5 == 0 {
+            shop.catch_up().await;
+        }
+    }
+
+    let report = shop.report("reorder?days=60").await;
+    let items = report["items"].as_array().unwrap();
+    assert_eq!(items.len(), ARTICLES.len(), "{report}");
+    for article in &ARTICLES {
+        let item = items
+            .iter()
+            .find(|item| item["sku"] == article.sku)
+            .unwrap();
+        let number = |name: &str| item[name].as_f64().unwrap();
+        let needed = article.daily_demand * 60.0 - number("available");
+        assert!(
+            (number("daily_rate") / article.daily_demand - 1.0).abs() < 0.15,
+            "{item}"
+        );
+        assert!((number("quantity") / needed - 1.0).abs() < 0.2, "{item}");
+    }
+    // By the calendar, the scarce article would seem to have less than half its demand.
+    let scarce = items.iter().find(|item| item["sku"] == "SCARCE").unwrap();
+    assert!(scarce["days_on_sale"].as_f64() < Some(21.0), "{scarce}");
+}
+
+/// Orders as many of the `wanted` units as there are.
+async fn buy(shop: &Shop, sku: &str, wanted: u64) {
+    let stock = &shop.world.stock;
+    let row = stock.row(sku).await.unwrap().unwrap_or_default();
+    let mut quantity = i64::try_from(wanted).unwrap();
+    if row.components.is_empty() {
+        quantity = quantity.min(row.available());
+    }
+    if let Ok(lines) = Lines::one(sku, quantity) {
+        let cart = stock.reserve(Reserve::new(lines), None).await.unwrap();
+        stock
+            .confirm(cart.id, Confirm::default(), None)
+            .await
+            .unwrap();
+    }
+}
