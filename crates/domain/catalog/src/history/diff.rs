@@ -210,14 +210,10 @@ impl Diff {
     ) -> Self {
         let mut images: Vec<_> = images.iter().collect();
         images.sort_by_key(|image| (image.position, image.id));
-        let before: Value = product
-            .images
-            .iter()
-            .map(|image| json!({"id": image.id, "alt": image.alt}))
-            .collect();
+        let before = Value::from(listed_images(product));
         let after: Value = images
             .iter()
-            .map(|image| json!({"id": image.id, "alt": image.alt}))
+            .map(|image| listed_image(image.id, image.alt.as_deref()))
             .collect();
         let mut diff = Self::default();
         diff.push(None, IMAGES, &before, &after);
@@ -436,4 +432,17 @@ fn details(fields: &VariantFields) -> impl Serialize + PartialEq {
         (barcode, weight_grams, track_stock, components),
         (attributes, private_attributes),
     )
+}
+
+/// Returns a product's images as the field [`IMAGES`] lists them.
+pub(super) fn listed_images(product: &Product) -> Vec<Value> {
+    product
+        .images
+        .iter()
+        .map(|image| listed_image(image.id, image.alt.as_deref()))
+        .collect()
+}
+
+pub(super) fn listed_image(id: Uuid, alt: Option<&str>) -> Value {
+    json!({"id": id, "alt": alt})
 }

@@ -8,7 +8,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::query::Row;
 use stanchion_store::{Statement, StoreError, Tx};
 
-use super::diff::IMAGES;
+use super::diff::{IMAGES, listed_image, listed_images};
 use super::reads::Recorded;
 use super::{FieldDiff, first_id_at};
 use crate::retention::{RESTORABLE, RETENTION};
@@ -189,16 +189,12 @@ pub(super) fn take_deletions(
 
 /// Describes the return of images for a preview.
 pub(super) fn describe(product: &Product, restored: &[DeletedImage]) -> FieldDiff {
-    let before: Vec<_> = product
-        .images
-        .iter()
-        .map(|image| json!({"id": image.id, "alt": image.alt}))
-        .collect();
+    let before = listed_images(product);
     let mut after = before.clone();
     after.extend(
         restored
             .iter()
-            .map(|image| json!({"id": image.id, "alt": image.alt})),
+            .map(|image| listed_image(image.id, image.alt.as_deref())),
     );
     FieldDiff {
         field: IMAGES.to_owned(),
