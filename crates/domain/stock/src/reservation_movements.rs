@@ -47,7 +47,7 @@ pub struct ReservationMovement {
     pub location: Option<String>,
     /// The number of units. It is negative if a shipment was taken back, or if units were `amended` or `reallocated` away.
     pub quantity: i64,
-    /// Name of the person or program that caused it; `null` for reserving, amending, confirming and expiry.
+    /// Name of its author; `null` for reserving, amending, confirming and expiry.
     pub author_name: Option<String>,
     /// Time of the movement, by the database's clock. The movements of one request have the same time.
     #[schema(value_type = String, format = DateTime)]
