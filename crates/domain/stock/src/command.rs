@@ -68,6 +68,13 @@ pub enum Action {
         /// The id of a new reservation for [`Count::unshipped`].
         id: Uuid,
     },
+    /// Changes nothing. In front of a count, it tells what that count replaces.
+    Read {
+        /// The SKU.
+        sku: String,
+        /// Code of the location.
+        location: String,
+    },
     /// Changes the settings of a SKU.
     Configure(Configure),
     /// Makes a SKU a bundle, changes its contents, or makes it a single product again.
@@ -214,6 +221,7 @@ impl Action {
                 count: Count { sku, .. },
                 ..
             }
+            | Self::Read { sku, .. }
             | Self::Adjust(Adjust { sku, .. })
             | Self::Transfer(Transfer { sku, .. })
             | Self::Configure(Configure { sku, .. }) => vec![sku],
@@ -326,7 +334,7 @@ impl Batch {
     pub fn needs_defaults(&self, rows: &[StockRow]) -> bool {
         let lacks_row = LazyCell::new(|| rows.len() < self.skus().len());
         self.commands.iter().any(|command| match &command.action {
-            Action::Reserve { .. } => false,
+            Action::Reserve { .. } | Action::Read { .. } => false,
             Action::Update { step, .. } => {
                 matches!(step, Step::StartCounting { .. } | Step::Unfulfill { .. }) && *lacks_row
             }

@@ -331,6 +331,7 @@ impl Decider {
                 if_version,
             } => self.update(seen, step, *if_version),
             Action::Count { count, reason, id } => self.count(count, reason.as_deref(), *id),
+            Action::Read { sku, location } => Ok(self.read(sku, location)),
             Action::Adjust(adjust) => self.adjust(adjust),
             Action::Transfer(transfer) => self.transfer(transfer),
             Action::Configure(configure) => self.configure(configure),

@@ -27,7 +27,7 @@ pub struct Shelf {
 /// The reason why a command needs the [`History`] of a shelf.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Purpose {
-    /// A count has a condition on the earlier ones. It needs no movements.
+    /// A count has a condition on the earlier ones, or its caller wants to know their time. It needs no movements.
     LastCount,
     /// A count was taken at this time.
     Count(Timestamp),
@@ -52,6 +52,7 @@ impl Purpose {
                     .map(Self::Count)
                     .or(has_condition.then_some(Self::LastCount))
             }
+            Action::Read { .. } => Some(Self::LastCount),
             Action::Adjust(adjust) => adjust.occurred_at.map(Self::Report),
             Action::Transfer(transfer) => transfer.occurred_at.map(Self::Report),
             Action::Update {
@@ -223,6 +224,7 @@ impl Batch {
 fn affected_locations<'a>(action: &'a Action, view: &'a View) -> Vec<&'a str> {
     match action {
         Action::Count { count, .. } => vec![count.location()],
+        Action::Read { location, .. } => vec![location],
         Action::Adjust(adjust) => vec![adjust.location.as_deref().unwrap_or(DEFAULT_LOCATION)],
         Action::Transfer(transfer) => vec![&transfer.from, &transfer.to],
         Action::Update {

@@ -5,7 +5,8 @@ use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError, Tx};
 
 pub(crate) const LATER: &str = "SELECT
-    (SELECT max(counted_at) FROM stanchion_stock.last_counts WHERE sku = $1) AS counted_at,
+    (SELECT max(CASE WHEN counted_at = stopped_at THEN shelf_counted_at ELSE counted_at END)
+        FROM stanchion_stock.last_counts WHERE sku = $1) AS counted_at,
     EXISTS (SELECT 1 FROM stanchion_stock.opening_balances WHERE sku = $1 AND version > $2) AS is_incomplete,
     count(*) FILTER (WHERE kind = 'counted') AS counts,
     count(*) FILTER (WHERE occurred_at IS NOT NULL OR unapplied_delta IS NOT NULL) AS late_reports,
@@ -16,7 +17,7 @@ pub(crate) const LATER: &str = "SELECT
 /// The movements of a SKU after one of its versions, at all locations and under all products that have had the SKU.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LaterMovements {
-    /// The time of the SKU's last count or stop at 0. A count that changes nothing has no movement.
+    /// The time of the SKU's last count. A count that changes nothing has no movement.
     pub counted_at: Option<Timestamp>,
     /// Whether the [retention](crate::Retention) has removed some of them.
     pub is_incomplete: bool,

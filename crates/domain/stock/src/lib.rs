@@ -9,6 +9,7 @@ pub mod command;
 mod config;
 #[cfg(feature = "conformance")]
 pub mod conformance;
+mod count_times;
 pub mod decide;
 mod engine;
 mod error;
@@ -33,6 +34,7 @@ pub use audit::{Breach, Finding};
 pub use backend::postgres::flight;
 pub use builder::StockBuilder;
 pub use config::{StockConfig, UncountedSkus};
+pub use count_times::CountTimes;
 pub use decide::{QUANTITY_TOPIC, RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
 pub use later::LaterMovements;

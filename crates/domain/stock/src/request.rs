@@ -171,7 +171,8 @@ pub struct Adjust {
     /// but `on_hand` stays. It may be any time in the past, or up to 5 seconds ahead of the database's clock.
     pub occurred_at: Option<Timestamp>,
     /// Whether it corrects our number although no units have moved. Its movement is like a count's, so a late count does not apply it
-    /// again. But nobody has looked at the shelf, so it sets no count time. It ignores `occurred_at`, and cannot take more than there is.
+    /// again. But nobody has looked at the shelf, so it sets no count time. `occurred_at` is the time of the mistake, and only
+    /// dates the rest if it stops at 0.
     pub is_correction: bool,
     /// The reason for people, with 1 to [`MAX_REASON`] characters.
     pub reason: Option<String>,

@@ -1,5 +1,7 @@
 //! The changes that actions make to the stock. The catalog only keeps them: its caller describes them, and decides whether one can be undone.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::query::Row;
@@ -36,6 +38,8 @@ pub struct StockChange {
     pub fields: Vec<FieldDiff>,
     /// The place in the SKU's ledger.
     pub position: LedgerPosition,
+    /// The times of the counts that it has replaced, by location.
+    pub earlier_counts: BTreeMap<String, Timestamp>,
 }
 
 /// The state of a SKU's ledger right after a change.
@@ -68,6 +72,8 @@ pub struct StockUndo {
 struct StockDiff {
     fields: Vec<FieldDiff>,
     position: LedgerPosition,
+    #[serde(default)]
+    earlier_counts: BTreeMap<String, Timestamp>,
 }
 
 /// A stored change. It has no fields if it cannot be read.
@@ -94,6 +100,7 @@ impl Catalog {
                 let diff = StockDiff {
                     fields: change.fields,
                     position: change.position,
+                    earlier_counts: change.earlier_counts,
                 };
                 let version = change.position.version;
                 (change.product_id, change.sku, version, json(&diff))
@@ -157,6 +164,12 @@ pub(super) fn pending_undos(
         let mut change = first.change.clone();
         for later in &of_sku[1..] {
             change.fields.extend_from_slice(&later.change.fields);
+            for (location, time) in &later.change.earlier_counts {
+                change
+                    .earlier_counts
+                    .entry(location.clone())
+                    .or_insert(*time);
+            }
             change.position = LedgerPosition {
                 counted_at: change
                     .position
@@ -188,6 +201,7 @@ fn read_change(row: &Row<'_>) -> Result<Counted<RecordedStock>, StoreError> {
             sku: row.lossy_text("sku")?,
             fields: diff.fields,
             position: diff.position,
+            earlier_counts: diff.earlier_counts,
         },
         name: row.lossy_text("name")?,
         is_undone: row.get("is_undone")?,

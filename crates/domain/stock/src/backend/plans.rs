@@ -3,10 +3,13 @@
 use stanchion_store::{Backend, Sqlite, Store};
 use tempfile::TempDir;
 
-use crate::{MIGRATIONS, former_skus, later, locations, reservation_movements, retention};
+use crate::{
+    MIGRATIONS, count_times, former_skus, later, locations, reservation_movements, retention,
+};
 
 /// The statements that both databases share, each with the index that it has to use on PostgreSQL.
-pub(crate) const SHARED: [(&str, &str); 15] = [
+pub(crate) const SHARED: [(&str, &str); 16] = [
+    (count_times::READ, "last_counts_pkey"),
     (former_skus::PRESENT, "former_skus_pkey"),
     (former_skus::FORMER, "former_skus_by_present"),
     (former_skus::ADD, "former_skus_by_present"),

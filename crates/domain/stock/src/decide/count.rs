@@ -19,6 +19,11 @@ use crate::model::{
 use crate::request::{Count, MAX_COUNT_AGE};
 
 impl Decider {
+    pub(super) fn read(&self, sku: &str, location: &str) -> Outcome {
+        let last = self.history(sku, location).last;
+        Outcome::Read(self.row_or_new(sku), last.counted_at)
+    }
+
     pub(super) fn count(
         &mut self,
         count: &Count,

@@ -12,20 +12,35 @@ impl Decider {
         self.check_past(adjust.occurred_at)?;
         self.check_locations(&[location])?;
         let current = self.own_stock(&adjust.sku, adjust.if_version)?;
-        let kind = if adjust.is_correction {
+        if adjust.delta > 0 {
             check_bounds(&current, location, adjust.delta)?;
-            MovementKind::Counted
-        } else if adjust.delta > 0 {
-            check_bounds(&current, location, adjust.delta)?;
+        }
+        if adjust.is_correction {
+            return Ok(Outcome::Changed(self.correct(adjust, &current, location)));
+        }
+        let kind = if adjust.delta > 0 {
             MovementKind::Received
         } else {
             MovementKind::Adjusted
         };
         let entry = Entry {
-            occurred_at: adjust.occurred_at.filter(|_| kind.is_physical()),
+            occurred_at: adjust.occurred_at,
             ..Entry::on_shelf(kind, location, adjust.delta, adjust.reason.as_deref())
         };
         Ok(Outcome::Changed(self.restock(&adjust.sku, entry)))
+    }
+
+    /// Applies a correction. If more units have left than there were, the rest becomes a [shortfall](super::report), as after a count.
+    fn correct(&mut self, adjust: &Adjust, current: &StockRow, location: &str) -> StockRow {
+        let applied = adjust.delta.max(-current.on_hand_at(location));
+        let reason = adjust.reason.as_deref();
+        let mut entry = Entry::on_shelf(MovementKind::Counted, location, applied, reason);
+        if applied != adjust.delta {
+            entry.unapplied_delta = adjust.delta - applied;
+            entry.occurred_at = adjust.occurred_at;
+            self.record_stop(&adjust.sku, location, adjust.occurred_at);
+        }
+        self.restock(&adjust.sku, entry)
     }
 
     pub(super) fn transfer(&mut self, transfer: &Transfer) -> Result<Outcome, Refusal> {

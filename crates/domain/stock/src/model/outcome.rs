@@ -1,5 +1,5 @@
 use serde::{Deserialize, Serialize};
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
 use super::{MAX_BUNDLES, MAX_CART_SKUS, MAX_QUANTITY, Reservation, StockRow};
@@ -16,6 +16,8 @@ pub enum Outcome {
     Changed(StockRow),
     /// The row has the counted units already. This is never stored.
     Unchanged(StockRow),
+    /// A row, and the time of the last count at one of its locations. This is never stored.
+    Read(StockRow, Option<Timestamp>),
     /// Nothing changed.
     Refused(Refusal),
     /// The command was not decided, because its reservation or its bundles changed after the caller had read them. This is never stored.

@@ -9,6 +9,7 @@ use stanchion_store::{StoreError, Transaction};
 use super::{Stock, reborrow};
 use crate::backend::corrupt;
 use crate::command::{Action, Command};
+use crate::count_times::CountTimes;
 use crate::decide::decide;
 use crate::error::{Invalid, StockError};
 use crate::locked_rows::LOCK_WAIT;
@@ -47,6 +48,8 @@ pub struct RowChange {
     pub before: StockRow,
     /// The row afterwards.
     pub after: StockRow,
+    /// The count times that the command has replaced.
+    pub earlier_counts: CountTimes,
 }
 
 /// Counts for one transaction, each with its index in the call.
@@ -119,7 +122,10 @@ impl Stock {
             let mut commands = Vec::new();
             for (_, count) in &part {
                 if changes.is_some() {
-                    let read = Action::Configure(Configure::nothing(&count.sku));
+                    let read = Action::Read {
+                        sku: count.sku.clone(),
+                        location: count.location().to_owned(),
+                    };
                     commands.push(self.command(read, None));
                 }
                 commands.push(self.count_command(count, reason));
@@ -130,7 +136,7 @@ impl Stock {
                 Ok(mut outcomes) => {
                     conflicts = 0;
                     if let Some(changes) = &mut changes {
-                        outcomes = take_changes(outcomes, changes);
+                        outcomes = take_changes(&part, outcomes, changes);
                     }
                     for ((at, _), outcome) in part.into_iter().zip(outcomes) {
                         results[at] = counted(outcome)?;
@@ -262,13 +268,24 @@ impl Stock {
 }
 
 /// Takes outcomes that alternate between the read of a row and its count. Returns those of the counts, and adds their changes.
-fn take_changes(outcomes: Vec<Outcome>, changes: &mut Vec<RowChange>) -> Vec<Outcome> {
+fn take_changes(
+    part: &Part<'_>,
+    outcomes: Vec<Outcome>,
+    changes: &mut Vec<RowChange>,
+) -> Vec<Outcome> {
     let mut of_counts = Vec::new();
     let mut outcomes = outcomes.into_iter();
-    while let (Some(read), Some(outcome)) = (outcomes.next(), outcomes.next()) {
-        if let (Outcome::Changed(before), Outcome::Changed(after)) = (read, &outcome) {
-            let after = after.clone();
-            changes.push(RowChange { before, after });
+    for (_, count) in part {
+        let (Some(read), Some(outcome)) = (outcomes.next(), outcomes.next()) else {
+            break;
+        };
+        if let (Outcome::Read(before, counted_at), Outcome::Changed(after)) = (read, &outcome) {
+            let earlier_count = (count.location().to_owned(), counted_at.unwrap_or_default());
+            changes.push(RowChange {
+                before,
+                after: after.clone(),
+                earlier_counts: CountTimes::from([earlier_count]),
+            });
         }
         of_counts.push(outcome);
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use stanchion_catalog::history::{FieldDiff, LedgerPosition, StockChange};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_stock::{Configure, Count, Counted, RowChange, StockRow};
+use stanchion_stock::{Configure, Count, CountTimes, Counted, RowChange, StockRow};
 use stanchion_store::Tx;
 
 use super::Shop;
@@ -106,9 +106,10 @@ impl StockValues {
 /// Describes the change of a row for the history; `None` if no value differs. See [`LedgerPosition`] for `counted_at`.
 pub fn describe(
     product_id: Uuid,
-    RowChange { before, after }: &RowChange,
+    rows: &RowChange,
     counted_at: Option<Timestamp>,
 ) -> Option<StockChange> {
+    let RowChange { before, after, .. } = rows;
     let fields = StockValues::of(before).compare(&StockValues::of(after), &after.sku);
     (!fields.is_empty()).then(|| StockChange {
         product_id,
@@ -119,6 +120,7 @@ pub fn describe(
             version: after.version,
             counted_at,
         },
+        earlier_counts: rows.earlier_counts.clone(),
     })
 }
 
@@ -157,6 +159,7 @@ impl Shop {
             changes.push(RowChange {
                 before: before?,
                 after: after?,
+                earlier_counts: CountTimes::new(),
             });
         }
         self.record(tx, &changes, |_| None).await
@@ -182,7 +185,11 @@ impl Shop {
             .configure(Configure::nothing(sku), Some(tx))
             .await?;
         let deleted_at = after.updated_at;
-        let rows = RowChange { before, after };
+        let rows = RowChange {
+            earlier_counts: self.stock.count_times(&before, tx).await?,
+            before,
+            after,
+        };
         let change = describe(product_id, &rows, Some(deleted_at));
         self.catalog
             .record_stock(tx, change.into_iter().collect())

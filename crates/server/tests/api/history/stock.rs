@@ -2,6 +2,7 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_kernel::Timestamp;
 use stanchion_web::auth::Scope;
 
 use super::{Shop, undoing};
@@ -12,6 +13,9 @@ on_both_databases! {
     an_undo_subtracts_the_difference_and_sold_units_stay_sold
     an_undo_moves_the_stock_once
     a_late_count_does_not_apply_an_undo_again
+    an_undone_count_no_longer_hides_late_reports
+    a_count_time_returns_with_its_units
+    an_undo_that_stops_at_zero_remembers_the_rest
     an_undo_keeps_the_stock_that_it_cannot_be_sure_of
     a_restored_product_gets_its_stock_back_unless_another_has_had_it
     an_undo_restores_backorder_limits_but_opens_no_used_allotment
@@ -76,6 +80,10 @@ impl Shop {
     async fn adjust(&self, sku: &str, body: Value) {
         let path = format!("/v1/stock/{sku}/adjustments");
         self.post(&path, &body).fetch().ok().await;
+    }
+
+    async fn stock_time(&self) -> Timestamp {
+        self.world.products.shop().stock().now().await.unwrap()
     }
 
     async fn assert_audited(&self) {
@@ -208,7 +216,7 @@ async fn an_undo_moves_the_stock_once(shop: Shop) {
 async fn a_late_count_does_not_apply_an_undo_again(shop: Shop) {
     shop.create("a", json!({"stock": {"on_hand": 10}})).await;
     let import = shop.import_stock("sku,quantity\na,4").await;
-    let counted_at = shop.world.products.shop().stock().now().await.unwrap();
+    let counted_at = shop.stock_time().await;
     shop.run(with_stock(&import)).await;
     shop.ship("a", 1).await;
     shop.count(json!({"sku": "a", "on_hand": 12, "counted_at": counted_at}))
@@ -216,12 +224,93 @@ async fn a_late_count_does_not_apply_an_undo_again(shop: Shop) {
     assert_eq!(shop.on_hand("a").await, 11);
 }
 
+async fn an_undone_count_no_longer_hides_late_reports(shop: Shop) {
+    let before_first_count = shop.stock_time().await;
+    for sku in ["counted", "shipped"] {
+        shop.create(sku, json!({"stock": {"on_hand": 10}})).await;
+    }
+    shop.create("uncounted", json!({})).await;
+    shop.adjust("uncounted", json!({"delta": 10})).await;
+    let order = shop.hold("shipped", 3).await;
+    shop.step(&order, "confirm").await;
+    let before_import = shop.stock_time().await;
+    let file = "sku,quantity\ncounted,100\nshipped,100\nuncounted,100";
+    let import = shop.import_stock(file).await;
+    shop.run(with_stock(&import)).await;
+
+    let shipment = json!({"occurred_at": before_import});
+    let request = shop.post(&format!("{order}/fulfill"), &shipment);
+    let request = request.header("idempotency-key", "late");
+    request.fetch().ok().await;
+    assert_eq!(shop.on_hand("shipped").await, 7);
+
+    shop.count(json!({"sku": "counted", "on_hand": 8, "counted_at": before_import}))
+        .await;
+    assert_eq!(shop.on_hand("counted").await, 8);
+
+    // Only the first count, which is in force again, has seen this loss.
+    for (sku, on_hand) in [("shipped", 7), ("uncounted", 9)] {
+        shop.adjust(sku, json!({"delta": -1, "occurred_at": before_first_count}))
+            .await;
+        assert_eq!(shop.on_hand(sku).await, on_hand, "{sku}");
+    }
+    shop.assert_audited().await;
+}
+
+async fn a_count_time_returns_with_its_units(shop: Shop) {
+    shop.create("redone", json!({"stock": {"on_hand": 10}}))
+        .await;
+    let delivery = json!({"delta": 5, "occurred_at": shop.stock_time().await});
+    let import = shop.import_stock("sku,quantity\nredone,15").await;
+    let undo = shop.run(with_stock(&import)).await;
+    shop.run(with_stock(&undo)).await;
+
+    shop.create("restored", json!({"stock": {"on_hand": 15}}))
+        .await;
+    let deletion = shop.delete("/v1/products/restored").await;
+    shop.run(with_stock(&deletion)).await;
+
+    for sku in ["redone", "restored"] {
+        shop.adjust(sku, delivery.clone()).await;
+        assert_eq!(shop.on_hand(sku).await, 15, "{sku}");
+    }
+}
+
+async fn an_undo_that_stops_at_zero_remembers_the_rest(shop: Shop) {
+    for sku in ["counted", "earlier", "later", "unshipped"] {
+        shop.create(sku, json!({"stock": {"on_hand": 10}})).await;
+    }
+    let before_import = shop.stock_time().await;
+    let file = "sku,quantity\ncounted,15\nearlier,15\nlater,15\nunshipped,15";
+    let import = shop.import_stock(file).await;
+    let after_import = shop.stock_time().await;
+    for sku in ["counted", "earlier", "later"] {
+        shop.ship(sku, 15).await;
+    }
+    let order = shop.hold("unshipped", 15).await;
+    shop.step(&order, "fulfill").await;
+    shop.run(with_stock(&import)).await;
+
+    // Five of the seven units in these deliveries have already shipped.
+    for (sku, time) in [("earlier", before_import), ("later", after_import)] {
+        shop.adjust(sku, json!({"delta": 7, "occurred_at": time}))
+            .await;
+        assert_eq!(shop.on_hand(sku).await, 2, "{sku}");
+    }
+    shop.step(&order, "unfulfill").await;
+    assert_eq!(shop.on_hand("unshipped").await, 10);
+    shop.count(json!({"sku": "counted", "on_hand": 18, "counted_at": after_import}))
+        .await;
+    assert_eq!(shop.on_hand("counted").await, 3);
+    shop.assert_audited().await;
+}
+
 async fn an_undo_keeps_the_stock_that_it_cannot_be_sure_of(shop: Shop) {
     let skus = ["backdated", "counted", "moved", "renamed", "stopped"];
     for sku in skus {
         shop.create(sku, json!({"stock": {"on_hand": 10}})).await;
     }
-    let earlier = shop.world.products.shop().stock().now().await.unwrap();
+    let earlier = shop.stock_time().await;
     let file = "sku,quantity\nbackdated,4\ncounted,4\nmoved,20\nrenamed,4\nstopped,4";
     let import = shop.import_stock(file).await;
     shop.adjust("backdated", json!({"delta": -6, "occurred_at": earlier}))

@@ -91,6 +91,7 @@ impl Seen {
             }
             (Action::Reserve { .. } | Action::Update { .. }, _) => (Vec::new(), self.reservations),
             (Action::Rename { .. }, _) => unreachable!("a new SKU needs a shared transaction"),
+            (Action::Read { .. }, _) => unreachable!("the simulation records no changes"),
             (
                 Action::Adjust(Adjust { sku, .. })
                 | Action::Transfer(Transfer { sku, .. })

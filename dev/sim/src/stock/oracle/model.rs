@@ -179,6 +179,7 @@ impl Model {
             Action::Configure(configure) => self.configure(configure),
             Action::SetComponents { sku, components } => Ok(self.set_components(sku, components)),
             Action::Rename { .. } => unreachable!("a new SKU needs a shared transaction"),
+            Action::Read { .. } => unreachable!("the simulation records no changes"),
         };
         outcome.unwrap_or_else(Outcome::Refused)
     }

@@ -4,6 +4,8 @@
 //! subtracts the file's 90 instead. That is right only while the file's difference is still a part of our number. Once someone has counted
 //! the shelf, or a report was judged by the wrong number, the SKU is skipped.
 //!
+//! The file's count time is taken back with its units, so that late reports are judged by the count before it.
+//!
 //! A preview decides without locks. The run decides again under the lock of the SKU's row, and marks the change as undone in the same
 //! transaction, so no retry and no second undo moves the stock again.
 
@@ -102,10 +104,7 @@ impl Products {
             let later = LaterMovements::read(store, &change.sku, change.position.version).await?;
             let exists = |code: &str| locations.iter().any(|location| location.code == code);
             let decision = decide(undo, row, later).and_then(|reversal| {
-                if differences(&reversal.effect)
-                    .keys()
-                    .all(|code| exists(code))
-                {
+                if differences(&change.fields).keys().all(|code| exists(code)) {
                     Ok(reversal)
                 } else {
                     Err("Its location has been deleted since. Count it where it is now.")
@@ -171,22 +170,30 @@ impl Products {
         let later = LaterMovements::read_in(tx, sku, change.position.version).await?;
         let reversal = decide(undo, &before, later).map_err(|_| stale())?;
         catalog.mark_stock_undone(tx, undo).await?;
-        let mut corrections: Vec<_> = differences(&reversal.effect).into_iter().collect();
+        let mut corrections: Vec<_> = differences(&change.fields).into_iter().collect();
         // The other order could announce a shortage that never exists.
-        corrections.sort_by_key(|(_, delta)| *delta < 0);
+        corrections.sort_by_key(|(_, delta)| *delta > 0);
         for (location, delta) in corrections {
             let correction = Adjust {
                 location: Some(location.to_owned()),
                 is_correction: true,
+                occurred_at: change.position.counted_at,
                 reason: Some(REASON.to_owned()),
-                ..Adjust::new(sku, delta)
+                ..Adjust::new(sku, -delta)
             };
             stock.adjust(correction, Some(tx)).await?;
         }
         // This comes last, because returning units have lowered a preorder allotment as if they had just arrived.
         let settings = reversal.wanted.to_configure(sku);
         let after = stock.configure(settings, Some(tx)).await?;
-        let rows = RowChange { before, after };
+        let earlier_counts = stock
+            .replace_count_times(&after, &change.earlier_counts, tx)
+            .await?;
+        let rows = RowChange {
+            before,
+            after,
+            earlier_counts,
+        };
         let own = describe(change.product_id, &rows, change.position.counted_at);
         Ok(catalog.record_stock(tx, own.into_iter().collect()).await?)
     }
@@ -279,5 +286,6 @@ fn differences(fields: &[FieldDiff]) -> BTreeMap<&str, i64> {
             *deltas.entry(location).or_default() += delta;
         }
     }
+    deltas.retain(|_, delta| *delta != 0);
     deltas
 }
