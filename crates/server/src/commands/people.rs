@@ -36,7 +36,7 @@ enum Action {
         /// Name of the person, 1 to 100 characters
         #[arg(long)]
         name: String,
-        /// Role of the person: owner, editor or warehouse
+        /// Role of the person: owner, manager, editor, warehouse or viewer
         #[arg(long)]
         role: Role,
     },

@@ -8,7 +8,7 @@ use reqwest::Method;
 use serde_json::json;
 use stanchion_store::query::Query;
 use stanchion_testkit::SqliteFile;
-use stanchion_web::auth::{ApiKey, NameSet, Scope};
+use stanchion_web::auth::{Access, ApiKey, NameSet, Scope};
 use stanchion_web::keys::NewKey;
 
 use crate::world::{
@@ -18,6 +18,7 @@ use shop::{Browser, PASSWORD, Shop, person};
 
 on_both_databases! {
     a_role_decides_what_a_person_can_change
+    a_viewer_reads_and_is_refused_by_every_write
     a_link_works_once_until_it_expires_or_is_replaced
     a_session_ends_when_it_is_idle_old_or_signed_out
     a_new_password_ends_the_old_one_and_its_sessions
@@ -32,8 +33,10 @@ async fn a_role_decides_what_a_person_can_change(shop: Shop) {
     shop.world.product(&shop.key, "LAMP", "active").await;
     for (role, expected) in [
         ("owner", [201, 200, 200]),
+        ("manager", [201, 200, 403]),
         ("editor", [201, 403, 403]),
         ("warehouse", [403, 200, 403]),
+        ("viewer", [403, 403, 403]),
     ] {
         let browser = shop.join(role, role).await;
         let requests = [
@@ -51,6 +54,27 @@ async fn a_role_decides_what_a_person_can_change(shop: Shop) {
         shop.invite(&shop.key, name, "owner")
             .invalid_at("/email")
             .await;
+    }
+}
+
+async fn a_viewer_reads_and_is_refused_by_every_write(shop: Shop) {
+    shop.world.product(&shop.key, "LAMP", "active").await;
+    let viewer = shop.join("vic", "viewer").await;
+    for path in ["/v1/products", "/v1/stock/LAMP", "/v1/reservations"] {
+        shop.request(&viewer, Method::GET, path).fetch().ok().await;
+    }
+    // The other routes are public, or concern only the caller's own sessions.
+    let writes = shop.world.routes.iter().filter(|route| {
+        route.method != "GET"
+            && !matches!(
+                route.access,
+                Access::Open | Access::AnonymousRead(_) | Access::AnyKey
+            )
+    });
+    for route in writes {
+        let path = route.path.replace(['{', '}'], "");
+        let request = shop.request(&viewer, route.method.parse().unwrap(), &path);
+        assert_eq!(request.status().await, 403, "{} {path}", route.method);
     }
 }
 

@@ -7,8 +7,10 @@ import { showSecret } from "../../lib/secret.js";
 
 /** @type {Record<Schemas["PersonRole"], string>} */
 const ROLES = {
+  viewer: "Viewer: sees orders and stock, changes nothing",
   editor: "Editor: products and prices, but not stock",
   warehouse: "Warehouse: stock and shipments",
+  manager: "Manager: products, stock and shipments",
   owner: "Owner: everything, including people",
 };
 
