@@ -30,6 +30,8 @@ pub struct Catalog {
     pub(crate) known_locales: Arc<Mutex<Locales>>,
     /// The action under which writes are recorded.
     pub(crate) action: Option<Arc<Action>>,
+    /// Whether its writes must not stop tracking a variant.
+    pub(crate) keeps_tracking: bool,
 }
 
 impl Catalog {
@@ -46,6 +48,7 @@ impl Catalog {
             unreadable: Arc::default(),
             known_locales: Arc::default(),
             action: None,
+            keeps_tracking: false,
         }
     }
 }

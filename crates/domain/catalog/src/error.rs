@@ -63,6 +63,14 @@ pub enum CatalogError {
     /// The product would have more than [`MAX_VARIANTS`](crate::limits::MAX_VARIANTS) variants.
     #[error("a product can have at most {} variants", crate::limits::MAX_VARIANTS)]
     TooManyVariants,
+    /// The write would stop tracking a variant, which its author may not do.
+    #[error(
+        "the change would stop tracking the stock of {sku}, which requires the scope `stock:write`"
+    )]
+    StopsTracking {
+        /// SKU of the variant.
+        sku: String,
+    },
     /// The shop has products or markets, so its currency cannot change.
     #[error(
         "the shop has products or markets that depend on {currency}, so its currency cannot change"

@@ -32,6 +32,7 @@ mod row;
 mod search_misses;
 mod sql;
 mod synonyms;
+mod tracking;
 pub mod translating;
 mod tree;
 mod unreadable;

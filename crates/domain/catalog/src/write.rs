@@ -273,13 +273,19 @@ impl Catalog {
     ///
     /// # Errors
     /// [`CatalogError::Invalid`], [`CatalogError::OptionsTaken`], [`CatalogError::SkuTaken`] for two variants of this product,
-    /// [`CatalogError::TooManyVariants`], or [`CatalogError::Changed`] if the precondition of a changed variant does not hold.
+    /// [`CatalogError::TooManyVariants`], [`CatalogError::StopsTracking`], or [`CatalogError::Changed`] if the precondition of a changed
+    /// variant does not hold.
     pub fn prepare(
         &self,
         current: Option<&Product>,
         input: ProductInput,
     ) -> Result<Option<Write>, CatalogError> {
         let write = prepare(&self.ids, current, input)?;
+        if self.keeps_tracking
+            && let Some(write) = &write
+        {
+            write.check_keeps_tracking()?;
+        }
         Ok(write.map(|write| self.with_record(current, write)))
     }
 }

@@ -25,6 +25,7 @@ use stanchion_shop::{ATTEMPTS, Shop, ShopError};
 use stanchion_store::Tx;
 use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
 use stanchion_storefront::{CatalogCache, Freshness, Written};
+use stanchion_web::auth::Caller;
 use stanchion_web::idempotency::{KeyedResponse, run_once};
 use tokio::sync::{Mutex, Notify};
 
@@ -90,6 +91,14 @@ impl Products {
         Self {
             shared: Arc::clone(&self.shared),
             shop: self.shop.acting(action),
+        }
+    }
+
+    /// See [`Shop::limited_to`]. Every route that can change a variant needs it.
+    pub(crate) fn limited_to(&self, caller: &Caller) -> Self {
+        Self {
+            shared: Arc::clone(&self.shared),
+            shop: self.shop.limited_to(caller),
         }
     }
 

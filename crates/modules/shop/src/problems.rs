@@ -226,6 +226,9 @@ pub fn from_catalog(error: &CatalogError) -> Problem {
         CatalogError::OptionsTaken { sku } => Problem::new(ShopProblem::OPTIONS_TAKEN)
             .detail(error.to_string())
             .with("sku", sku.clone()),
+        CatalogError::StopsTracking { sku } => forbidden(Scope::StockWrite)
+            .detail(error.to_string())
+            .with("sku", sku.clone()),
         CatalogError::TooManyVariants => {
             Problem::new(ShopProblem::TOO_MANY_VARIANTS).detail(error.to_string())
         }

@@ -13,6 +13,7 @@ use stanchion_kernel::Author;
 use stanchion_stock::{Locations, Stock, StockConfig, UncountedSkus};
 use stanchion_store::{StoreError, Tx};
 use stanchion_web::Host;
+use stanchion_web::auth::{Caller, Scope};
 use stanchion_web::guard::SwitchedOff;
 
 use crate::{ShopSettings, StatusCache};
@@ -90,6 +91,17 @@ impl Shop {
             stock: self.stock.with_author(action.author.clone()),
             catalog: Arc::new(self.catalog.acting(action)),
         }
+    }
+
+    /// Returns a handle for a caller's writes. A person needs `stock:write` to stop tracking a variant. An API key or a token does not,
+    /// because the integrations that sync a catalog have always been able to.
+    #[must_use]
+    pub fn limited_to(&self, caller: &Caller) -> Self {
+        let mut shop = self.clone();
+        if caller.session().is_some() && !caller.scopes.allows(Scope::StockWrite) {
+            shop.catalog = Arc::new(self.catalog.keeping_tracking());
+        }
+        shop
     }
 
     /// Returns the parts of the process that all modules share.

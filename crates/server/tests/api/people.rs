@@ -3,6 +3,7 @@
 mod attacks;
 mod shop;
 mod takeovers;
+mod tracking;
 
 use reqwest::Method;
 use serde_json::json;

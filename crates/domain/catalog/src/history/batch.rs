@@ -250,6 +250,12 @@ impl Batch {
             if let Err(error) = self.plan_item(item, stocked, &mut planned) {
                 planned.fail(&error);
             }
+            if self.task.keeps_tracking
+                && let Some(Step::Write { write, .. }) = &planned.step
+                && let Err(error) = write.check_keeps_tracking()
+            {
+                planned.fail(&error);
+            }
             planned
         };
         items.into_iter().map(plan).collect()

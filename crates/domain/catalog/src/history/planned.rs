@@ -240,6 +240,11 @@ impl Planned {
                 return self.refuse(SkipReason::SkuTaken, &detail);
             }
             CatalogError::SlugTaken { .. } => return self.skip(SkipReason::SlugTaken),
+            CatalogError::StopsTracking { sku } => {
+                format!(
+                    "This would stop tracking the stock of {sku}. Ask someone who may change stock."
+                )
+            }
             CatalogError::Unreadable(_) => "Its stored data is damaged.".to_owned(),
             CatalogError::Invalid(errors) if !errors.is_empty() => describe_invalid(&errors[0]),
             _ => format!("It cannot be changed, because {error}."),

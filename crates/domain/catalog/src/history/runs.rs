@@ -78,6 +78,9 @@ pub(crate) static CANCEL: Statement = statement(
 pub struct Task {
     /// Whether it may delete products that have units. An undo never may.
     pub can_write_off: bool,
+    /// Whether it must not stop tracking a variant. Only an undo could, so release 0.2 still runs the bulk changes of the same author.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) keeps_tracking: bool,
     pub(super) operation: BulkOperation,
     pub(super) unchanged_since: Option<Timestamp>,
     /// The action whose products it concerns, if the author has selected none.
@@ -144,6 +147,7 @@ impl Catalog {
         }
         let task = Task {
             can_write_off: can_write_off && undone.is_none(),
+            keeps_tracking: self.keeps_tracking && undone.is_some(),
             operation: input.operation,
             unchanged_since: input.unchanged_since,
             products_of: undone.filter(|_| input.product_ids.is_none()),

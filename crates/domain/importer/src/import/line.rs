@@ -88,6 +88,7 @@ impl From<CatalogError> for Reason {
         match error {
             CatalogError::OptionsTaken { .. } => invalid("/options"),
             CatalogError::TooManyVariants => invalid("/variants"),
+            CatalogError::StopsTracking { .. } => invalid("/track_stock"),
             CatalogError::SlugTaken { .. } => invalid("/slug"),
             CatalogError::SkuTaken { .. } | CatalogError::Unreadable(_) => invalid("/sku"),
             CatalogError::Invalid(errors) => Self::Invalid(errors),

@@ -1,5 +1,12 @@
 // The page that shows and edits a product with its variants: `#/catalog/ID`, `#/catalog/new`, and a copy at `#/catalog/new?from=ID`.
-import { api, can, Problem, unlessMissing, randomKey } from "../../lib/api.js";
+import {
+  api,
+  can,
+  person,
+  Problem,
+  randomKey,
+  unlessMissing,
+} from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { plural } from "../../lib/format.js";
 import {
@@ -502,6 +509,14 @@ function inventoryCard(draft, locations) {
     false: "No, always available",
   });
   tracking.onchange = () => draft.changed("rows");
+  const [, untracked] = tracking.options;
+  const trackingHint = h(
+    "small",
+    { class: "muted" },
+    "Only someone who may change stock can turn this off.",
+  );
+  const trackingField = sharedField(draft, tracking);
+  trackingField.append(trackingHint);
   const [sku, barcode, counted] = [
     input("sku", { maxlength: 64 }),
     integerInput("barcode"),
@@ -520,12 +535,18 @@ function inventoryCard(draft, locations) {
     enabled.hidden =
       hasVariants(draft) || draft.kept[0].origin?.enabled !== false;
     each.hidden = !hasVariants(draft);
+    const mustTrack =
+      Boolean(person()) &&
+      !can("stock:write") &&
+      draft.kept.some(({ stored }) => stored?.track_stock);
+    untracked.disabled = mustTrack;
+    trackingHint.hidden = !mustTrack;
     place.hidden = location.length < 2 || !hasQuantity(draft);
   });
   const element = card(
     { title: "Inventory" },
     enabled,
-    sharedField(draft, tracking),
+    trackingField,
     place,
     counted,
     sku,

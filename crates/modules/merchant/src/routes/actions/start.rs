@@ -82,7 +82,8 @@ async fn select(
     }
     merchant.shop.check_writable().map_err(to_problem)?;
     let can_write_off = WriteOff::of(caller) == WriteOff::Allowed;
-    let selection = merchant.shop.catalog().select(input, can_write_off).await;
+    let shop = merchant.shop.limited_to(caller);
+    let selection = shop.catalog().select(input, can_write_off).await;
     selection.map_err(to_problem)
 }
 

@@ -175,7 +175,8 @@ pub(crate) async fn import_catalog(
     if import.changes_stock() && !caller.scopes.allows(Scope::StockWrite) {
         return Err(forbidden(Scope::StockWrite));
     }
-    let import = merchant.products.import(import, caller.author(), sender)?;
+    let products = merchant.products.limited_to(&caller);
+    let import = products.import(import, caller.author(), sender)?;
     let import = AbortOnDropHandle::new(tokio::spawn(import));
     let Some(first) = events.recv().await else {
         // The response has not started, so that an early failure can still set the status.

@@ -25,7 +25,7 @@ use crate::{Merchant, WriteOff};
 ///
 /// `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove. Removing
 /// a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units, also
-/// requires the scope `stock:write`.
+/// requires the scope `stock:write`. A person also needs it to turn off `track_stock`.
 #[utoipa::path(patch, path = "/v1/products/{product}", tag = "catalog",
     request_body(content((ProductPatch = "application/merge-patch+json"), (ProductPatch = "application/json")),
         description = "Fields to change"),
@@ -104,7 +104,7 @@ async fn save(
     };
     let write_off = WriteOff::of(caller);
     let action = action_key.action(merchant.shop.catalog(), caller).await?;
-    let products = merchant.products.acting(action);
+    let products = merchant.products.limited_to(caller).acting(action);
     let product = products.update(key, &edit, &precondition, write_off);
     Ok(document(&merchant.shop, &product.await?)?.into_response())
 }

@@ -39,7 +39,8 @@ impl QueryParameters for WriteQuery {
 ///
 /// The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of the variant
 /// or of its product, and fails only if this variant has been edited since. So price updates conflict neither with those of other variants
-/// nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`.
+/// nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`. A person also needs it to turn
+/// off `track_stock`.
 #[utoipa::path(patch, path = "/v1/variants/{id}", tag = "catalog",
     request_body(content((VariantPatch = "application/merge-patch+json"), (VariantPatch = "application/json")),
         description = "Fields to change"),
@@ -127,7 +128,7 @@ async fn save(
 ) -> Result<Product, Problem> {
     let precondition = precondition(&merchant.shop, headers, Some(variant))?;
     let edit = permitted(caller, edit)?;
-    let products = merchant.products.by(caller.author());
+    let products = merchant.products.limited_to(caller).by(caller.author());
     let write_off = WriteOff::of(caller);
     let updated = products.update(
         ProductKey::Variant(variant),

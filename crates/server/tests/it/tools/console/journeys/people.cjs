@@ -80,6 +80,9 @@ exports.editor = async (user) => {
   await user.button("Sign out", tab).waitFor();
 
   await user.open(`catalog/${mug.id}`);
+  await user.sees("Only someone who may change stock can turn this off");
+  const untracked = page.getByRole("option", { name: "No, always available" });
+  assert.equal(await untracked.evaluate((option) => option.disabled), true);
   await user.fill({ Name: "Kept mug" });
   await page.context().clearCookies();
   await user.press("Save changes");
