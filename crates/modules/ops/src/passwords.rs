@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use argon2::{Argon2, PasswordHash, PasswordHasher as _, PasswordVerifier as _};
+use passwords::analyzer::is_common_password;
 use stanchion_kernel::Entropy;
 use stanchion_web::{Problem, ProblemKind};
 use tokio::sync::Mutex;
@@ -17,6 +18,12 @@ const MIN_CHARS: usize = 15;
 const MAX_CHARS: usize = 128;
 /// Number of different pairs of adjacent characters that a password needs, apart from those in [`SEQUENCES`].
 const MIN_PAIRS: usize = 8;
+/// Length of a password that has only digits. Shorter ones are mostly dates and phone numbers.
+const MIN_DIGITS: usize = 20;
+/// Length from which a common password counts even with separators or a short number added. A random password could contain a shorter one.
+const MIN_STEM_BYTES: usize = 8;
+/// Length of that number, which is enough for a year.
+const MAX_SUFFIX_DIGITS: usize = 4;
 /// The alphabet, and walks along the rows and columns of a keyboard.
 const SEQUENCES: [&str; 4] = [
     "abcdefghijklmnopqrstuvwxyz",
@@ -41,8 +48,17 @@ impl Hasher {
         }
     }
 
+    /// Checks the field `new_password` of a request, and hashes it. `email` must be in lower case.
+    pub(crate) async fn hash_new(&self, password: &str, email: &str) -> Result<String, Problem> {
+        let checked = normalize(password);
+        let email = email.to_owned();
+        // Searching the common passwords takes milliseconds too.
+        self.run(move || check_new(&checked, &email)).await??;
+        self.hash(password).await
+    }
+
     /// Hashes a password with a new salt.
-    pub(crate) async fn hash(&self, password: &str) -> Result<String, Problem> {
+    async fn hash(&self, password: &str) -> Result<String, Problem> {
         let password = normalize(password);
         let salt: [u8; 16] = self.entropy.bytes();
         self.run(move || {
@@ -86,11 +102,10 @@ impl Hasher {
     }
 }
 
-/// Checks the field `new_password` of a request. `email` must be in lower case.
-pub(crate) fn check_new(password: &str, email: &str) -> Result<(), Problem> {
+fn check_new(password: &str, email: &str) -> Result<(), Problem> {
     let why = if !(MIN_CHARS..=MAX_CHARS).contains(&password.chars().count()) {
         format!("must have {MIN_CHARS} to {MAX_CHARS} characters")
-    } else if is_predictable(password, email) {
+    } else if is_predictable(password, email) || is_common(password) {
         "is too easy to guess; try a few unrelated words".to_owned()
     } else {
         return Ok(());
@@ -99,7 +114,7 @@ pub(crate) fn check_new(password: &str, email: &str) -> Result<(), Problem> {
 }
 
 /// Few common passwords are long enough, so people stretch them: they repeat a word, or run along the keyboard. This checks what is left
-/// without such padding. It knows no dictionary, so a famous phrase passes.
+/// without such padding.
 fn is_predictable(password: &str, email: &str) -> bool {
     let mut rest = password.to_lowercase().replace(email, "");
     for word in OBVIOUS_WORDS {
@@ -110,7 +125,22 @@ fn is_predictable(password: &str, email: &str) -> bool {
         unexpected.remove(&(first, second));
         unexpected.remove(&(second, first));
     }
-    unexpected.len() < MIN_PAIRS || rest.chars().all(|c| c.is_ascii_digit())
+    let is_short_number = rest.len() < MIN_DIGITS && rest.chars().all(|c| c.is_ascii_digit());
+    unexpected.len() < MIN_PAIRS || is_short_number
+}
+
+/// Whether a password is among the 100,000 most common ones, or only dresses one up, as `Manchester United 1999!` does.
+fn is_common(password: &str) -> bool {
+    let lowercase = password.to_lowercase();
+    let joined = lowercase.replace(|c: char| !c.is_alphanumeric(), "");
+    let word = joined.trim_end_matches(|c: char| c.is_ascii_digit());
+    let mut candidates = BTreeSet::from([password, lowercase.as_str()]);
+    for stem in [joined.as_str(), word] {
+        if stem.len() >= MIN_STEM_BYTES && joined.len() - stem.len() <= MAX_SUFFIX_DIGITS {
+            candidates.insert(stem);
+        }
+    }
+    candidates.into_iter().any(is_common_password)
 }
 
 fn pairs(text: &str) -> impl Iterator<Item = (char, char)> {
@@ -141,6 +171,24 @@ mod tests {
             ("tulip gravel ferry", true),
             ("my password is a tulip", true),
             ("x7Kp-2mQv9_Lr4z", true),
+        ] {
+            let checked = check_new(password, "ed@shop.example");
+            assert_eq!(checked.is_ok(), is_accepted, "{password}");
+        }
+    }
+
+    #[test]
+    fn a_common_password_is_refused_and_a_long_random_number_is_not() {
+        for (password, is_accepted) in [
+            ("manchesterunited", false),
+            ("ManchesterUnited", false),
+            ("Manchester United 1999!", false),
+            ("Somanypickles27", false),
+            ("manchester united gravel", true),
+            ("basketball 830571946", true),
+            ("%$a&(*b!@)c#^?~+", true),
+            ("830571946204817359026", true),
+            ("123456789012345678901", false),
         ] {
             let checked = check_new(password, "ed@shop.example");
             assert_eq!(checked.is_ok(), is_accepted, "{password}");

@@ -16,7 +16,7 @@ use stanchion_web::people::{People, PeopleError, Person, Session, normalize_emai
 use stanchion_web::{Host, Problem, ProblemKind, Secret};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use crate::passwords::{self, Hasher};
+use crate::passwords::Hasher;
 use crate::problems::people_problem;
 
 /// Purposes of the derived keys.
@@ -78,9 +78,6 @@ impl SignIn {
         caller: &Caller,
     ) -> Result<Session, Problem> {
         let email = normalize_email(&attempt.email);
-        if let Some(new_password) = &attempt.new_password {
-            passwords::check_new(new_password, &email)?;
-        }
         let as_stranger = vec![
             OwnedCheck::new(&self.per_network, caller.network()),
             OwnedCheck::new(&self.per_account, self.bucket_key(email.as_bytes())),
@@ -128,7 +125,7 @@ impl SignIn {
         };
         self.refund(&checks).await;
         let new_hash = match &attempt.new_password {
-            Some(new_password) => Some(self.hasher.hash(new_password).await?),
+            Some(new_password) => Some(self.hasher.hash_new(new_password, &email).await?),
             None => None,
         };
         let changed_password = new_hash.is_some();
@@ -162,8 +159,7 @@ impl SignIn {
             .await
             .map_err(people_problem)?;
         self.refund(&checks).await;
-        passwords::check_new(new_password, &person.email)?;
-        let hash = self.hasher.hash(new_password).await?;
+        let hash = self.hasher.hash_new(new_password, &person.email).await?;
         let session = self
             .people
             .use_link(&token, hash, replaced)

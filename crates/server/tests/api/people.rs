@@ -96,6 +96,7 @@ async fn a_link_works_once_until_it_expires_or_is_replaced(shop: Shop) {
         "too short",
         "abababababababab",
         "1234567890123456",
+        "manchesterunited",
         "Ed@shop.example!",
     ] {
         shop.use_link(&link, weak).invalid_at("/new_password").await;
@@ -137,6 +138,11 @@ async fn a_new_password_ends_the_old_one_and_its_sessions(shop: Shop) {
         shop.request(&old, Method::POST, "/v1/session").json(&body)
     };
     assert_eq!(change("a session is not enough").status().await, 401);
+    let common = json!({"email": "ed@shop.example", "password": PASSWORD, "new_password": "manchesterunited"});
+    let weaken = shop
+        .request(&old, Method::POST, "/v1/session")
+        .json(&common);
+    weaken.fetch().invalid_at("/new_password").await;
     let new = Browser::new(change(PASSWORD).fetch().await).await;
     assert!(shop.is_signed_in(&new).await);
     assert!(!shop.is_signed_in(&old).await);
