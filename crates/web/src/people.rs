@@ -86,7 +86,8 @@ impl People {
         found.pop().ok_or(PeopleError::InvalidLink)
     }
 
-    /// Adds a person without a password, and returns the link that sets it.
+    /// Adds a person without a password, and returns the link that sets it. Someone whose link has expired unused is invited again, with
+    /// the new name and role.
     pub async fn invite(
         &self,
         mut new: NewPerson,
@@ -96,8 +97,23 @@ impl People {
         model::check(&new.name, &new.email)?;
         require_role(by, new.role)?;
         let mut tx = self.begin_as(by).await?;
-        let person = rows::insert(&mut tx, self.ids.next(), new, by.map(Caller::key)).await?;
-        let person = person.ok_or(PeopleError::EmailTaken)?;
+        let find = rows::by_email(new.email.clone());
+        let Some(mut person) = find.run_in(&mut tx, rows::person).await?.pop() else {
+            let person = rows::insert(&mut tx, self.ids.next(), new, by.map(Caller::key)).await?;
+            let person = person.ok_or(PeopleError::EmailTaken)?;
+            return self.commit_link(tx, person, by).await;
+        };
+        // An invitation must never take away a way to sign in.
+        if person.has_password() || rows::has_unexpired_link(&mut tx, person.id).await? {
+            return Err(PeopleError::EmailTaken);
+        }
+        self.check_changeable(&person, by)?;
+        if person.role != new.role.as_str() {
+            rows::set_role(&mut tx, person.id, new.role, by.map(Caller::key)).await?;
+            new.role.as_str().clone_into(&mut person.role);
+        }
+        person.name = new.name;
+        rows::record_reset(&mut tx, person.id, by.map(Caller::key)).await?;
         self.commit_link(tx, person, by).await
     }
 
@@ -278,12 +294,17 @@ impl People {
             .pop()
             .filter(|person| person.removed_at.is_none())
             .ok_or(PeopleError::NotFound)?;
+        self.check_changeable(&person, by)?;
+        Ok((tx, person))
+    }
+
+    fn check_changeable(&self, person: &Person, by: Option<&Caller>) -> Result<(), PeopleError> {
         // A role from a later release could have any scope.
         require_role(by, person.role.parse().unwrap_or(Role::Owner))?;
         if self.is_temporary(by) && person.process_tag.is_none() {
             return Err(PeopleError::TemporaryCaller);
         }
-        Ok((tx, person))
+        Ok(())
     }
 
     async fn commit_link(

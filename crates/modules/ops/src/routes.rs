@@ -74,6 +74,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         ),
         Route::new(routes!(session::create_session), Open, Control).kind(RouteKind::SignIn),
         Route::new(routes!(session::set_password), Open, Control).kind(RouteKind::SignIn),
+        Route::new(routes!(session::look_up_password_link), Open, Control).kind(RouteKind::SignIn),
         Route::new(routes!(session::extend_session), AnyKey, Control).volatile(),
         Route::new(routes!(session::delete_session), AnyKey, Control),
         Route::new(routes!(healthz::get_health), Open, Control).kind(RouteKind::Probe),

@@ -146,19 +146,9 @@ impl SignIn {
         replaced: Option<&Secret>,
         caller: &Caller,
     ) -> Result<Session, Problem> {
-        let token =
-            Secret::decode(token).ok_or_else(|| people_problem(PeopleError::InvalidLink))?;
+        let token = decode_link(token)?;
         let _place = enter(&self.link_queue)?;
-        // A token cannot be guessed, but each attempt costs a query. The bucket is separate, so a link works after wrong passwords.
-        let bucket = format!("link:{}", caller.network());
-        let checks = [OwnedCheck::new(&self.per_network, bucket)];
-        self.charge(&checks).await?;
-        let person = self
-            .people
-            .find_by_link(&token)
-            .await
-            .map_err(people_problem)?;
-        self.refund(&checks).await;
+        let person = self.find_by_link(&token, caller).await?;
         let hash = self.hasher.hash_new(new_password, &person.email).await?;
         let session = self
             .people
@@ -167,6 +157,31 @@ impl SignIn {
             .map_err(people_problem)?;
         tracing::info!(person = %person.id, client = %caller.client, "password set with a link");
         Ok(session)
+    }
+
+    /// Returns the person whose password a link can set, without using it up.
+    pub(crate) async fn look_up_link(
+        &self,
+        token: &str,
+        caller: &Caller,
+    ) -> Result<Person, Problem> {
+        let token = decode_link(token)?;
+        let _place = enter(&self.link_queue)?;
+        self.find_by_link(&token, caller).await
+    }
+
+    async fn find_by_link(&self, token: &Secret, caller: &Caller) -> Result<Person, Problem> {
+        // A token cannot be guessed, but each attempt costs a query. The bucket is separate, so a link works after wrong passwords.
+        let bucket = format!("link:{}", caller.network());
+        let checks = [OwnedCheck::new(&self.per_network, bucket)];
+        self.charge(&checks).await?;
+        let person = self
+            .people
+            .find_by_link(token)
+            .await
+            .map_err(people_problem)?;
+        self.refund(&checks).await;
+        Ok(person)
     }
 
     /// Returns the device cookie for a person who has just signed in.
@@ -224,6 +239,10 @@ impl SignIn {
             }
         }
     }
+}
+
+fn decode_link(token: &str) -> Result<Secret, Problem> {
+    Secret::decode(token).ok_or_else(|| people_problem(PeopleError::InvalidLink))
 }
 
 fn enter(queue: &Semaphore) -> Result<SemaphorePermit<'_>, Problem> {

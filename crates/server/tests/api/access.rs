@@ -11,7 +11,7 @@ use stanchion_web::keys::NewKey;
 use crate::world::{Fetch as _, Options, SOON, World, problem};
 
 /// Routes that need no credentials.
-const OPEN: [&str; 10] = [
+const OPEN: [&str; 11] = [
     "GET /",
     "GET /console/{*path}",
     "GET /docs",
@@ -21,6 +21,7 @@ const OPEN: [&str; 10] = [
     "GET /problems/{name}",
     "GET /readyz",
     "POST /v1/password",
+    "POST /v1/password/lookup",
     "POST /v1/session",
 ];
 /// Routes that can be public, depending on the configuration.

@@ -1,6 +1,7 @@
 //! Staff accounts: invitations, roles and sessions.
 
 mod attacks;
+mod invitations;
 mod shop;
 mod takeovers;
 mod tracking;

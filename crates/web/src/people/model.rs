@@ -73,7 +73,9 @@ pub enum PeopleError {
     #[error("{}", describe(.0))]
     Invalid(Vec<(&'static str, &'static str)>),
     /// The email address is in use.
-    #[error("another person has this email address")]
+    #[error(
+        "another person has this email address; if they need a new link, create it on their page or with `stanchion people reset-password`"
+    )]
     EmailTaken,
     /// The person is unknown.
     #[error("this person does not exist or has been removed")]

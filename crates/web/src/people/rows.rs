@@ -156,6 +156,12 @@ pub(super) async fn is_recent_session(
     .await
 }
 
+pub(super) async fn has_unexpired_link(tx: &mut Tx, person: Uuid) -> Result<bool, StoreError> {
+    let sql =
+        "SELECT 1 FROM stanchion_web.password_links WHERE person_id = $1 AND expires_at > now()";
+    exists(tx, Query::new("link_unexpired", sql).bind(person)).await
+}
+
 /// Inserts a link, and returns its expiry.
 pub(super) async fn insert_link(
     tx: &mut Tx,

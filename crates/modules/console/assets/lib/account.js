@@ -6,12 +6,13 @@ import {
   identify,
   person,
   Problem,
+  unlessMissing,
   useKey,
   useSession,
 } from "./api.js";
 import { fill, h } from "./dom.js";
 import { field, form, formDialog, input, submitButton } from "./forms.js";
-import { button, card, page, toast } from "./ui.js";
+import { button, card, empty, page, toast } from "./ui.js";
 
 const INVITE_OWNER = "stanchion people invite EMAIL --name NAME --role owner";
 const EXTEND_EVERY_MS = 5 * 60_000;
@@ -19,6 +20,13 @@ const EXTEND_EVERY_MS = 5 * 60_000;
 /** @param {string} name @param {"current-password" | "new-password"} autocomplete @param {boolean} [autofocus] */
 const passwordInput = (name, autocomplete, autofocus) =>
   input(name, { type: "password", required: true, autocomplete, autofocus });
+
+/** Names the account, so that a password manager can save its new password. @param {string} email */
+const accountField = (email) =>
+  field(
+    "Email",
+    input("email", { readonly: true, autocomplete: "username", value: email }),
+  );
 
 const newPasswordFields = () => [
   field(
@@ -144,14 +152,7 @@ export function changePassword({ email, role }) {
   }
   return formDialog(
     { title: "Change your password", action: "Change password", submit },
-    field(
-      "Email",
-      input("email", {
-        readonly: true,
-        autocomplete: "username",
-        value: email,
-      }),
-    ),
+    accountField(email),
     field(
       "Current password",
       passwordInput("password", "current-password", true),
@@ -167,7 +168,21 @@ export function changePassword({ email, role }) {
 }
 
 /** Creates the page of an invitation or a reset link. @param {string} token @param {() => unknown} done */
-export function passwordPage(token, done) {
+export async function passwordPage(token, done) {
+  const title = "Choose your password";
+  // An address in the link itself could be forged.
+  const account = await unlessMissing(
+    api.post("/v1/password/lookup", { body: { token }, key: "" }),
+  );
+  if (!account)
+    return page(
+      { title },
+      empty({
+        icon: "key",
+        title: "This link has expired or has already been used",
+        text: "Sign in if you have a password, or ask an owner for a new link.",
+      }),
+    );
   /** @param {Values} values */
   async function submit(values) {
     const body = { token, new_password: newPasswordIn(values) };
@@ -176,15 +191,15 @@ export function passwordPage(token, done) {
     await done();
   }
   return page(
-    {
-      title: "Choose your password",
-      subtitle: "You will sign in with it and your email address.",
-    },
+    { title, subtitle: "You will sign in with it and your email address." },
     card(
       {},
       form(
         submit,
-        h("div", { class: "columns" }, newPasswordFields()),
+        [
+          accountField(account.email),
+          h("div", { class: "columns" }, newPasswordFields()),
+        ],
         submitButton("Save and sign in"),
       ),
     ),

@@ -69,7 +69,8 @@ pub(crate) async fn get_person(
 
 /// Invite a person
 ///
-/// The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
+/// The server sends no mail, so pass the link on yourself. It works once, within 24 hours. If it has expired unused, invite the person
+/// again: they keep their id, and get the new name and role.
 ///
 /// To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
 /// neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password in the last ten

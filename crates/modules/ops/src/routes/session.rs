@@ -46,6 +46,21 @@ pub(crate) struct PasswordInput {
     new_password: String,
 }
 
+/// A link that sets a password.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PasswordLinkInput {
+    /// The link's token.
+    token: String,
+}
+
+/// The account whose password a link can set.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct PasswordLinkAccount {
+    /// Email address with which the person signs in.
+    email: String,
+}
+
 /// A new session. Its secret is in a cookie.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Session)]
@@ -113,6 +128,28 @@ pub(crate) async fn set_password(
         .with_link(&token, &new_password, replaced.as_ref(), &caller)
         .await?;
     Ok(respond(&ops, &headers, session))
+}
+
+/// Look up a link's account
+///
+/// The link stays valid. One that is unknown, used or expired gets 404. The token is in the body, because URLs end up in logs.
+#[utoipa::path(post, path = "/v1/password/lookup", tag = "people", request_body = PasswordLinkInput, responses(
+    (status = 200, description = "The account", body = PasswordLinkAccount),
+    ContentProblems,
+    NotFoundProblems,
+    SignInProblems,
+))]
+pub(crate) async fn look_up_password_link(
+    State(ops): State<Arc<Ops>>,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Small<PasswordLinkInput>,
+) -> Result<Json<PasswordLinkAccount>, Problem> {
+    require_same_origin(&headers)?;
+    let person = ops.sign_in.look_up_link(&input.0.token, &caller).await?;
+    Ok(Json(PasswordLinkAccount {
+        email: person.email,
+    }))
 }
 
 /// Extend your session

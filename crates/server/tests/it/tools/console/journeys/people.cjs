@@ -4,8 +4,10 @@ const { HOSTILE } = require("../user.cjs");
 
 const PASSWORD = "tulip gravel ferry";
 
-async function accept(user, link) {
+async function accept(user, link, email) {
   await user.page.goto(link);
+  const account = user.page.locator("form [autocomplete=username]");
+  assert.equal(await account.inputValue(), email);
   await user.fill({
     "New password": PASSWORD,
     "Repeat the new password": PASSWORD,
@@ -16,7 +18,7 @@ async function accept(user, link) {
 
 async function join(user, name, email, role = "owner") {
   const { token } = await user.api("POST", "/v1/people", { name, email, role });
-  await accept(user, `${user.base}/#token=${token}`);
+  await accept(user, `${user.base}/#token=${token}`, email);
   await user.sees(name, user.page.locator(".caller"));
 }
 
@@ -61,7 +63,7 @@ exports.editor = async (user) => {
   await user.audit();
   await signOut(user);
 
-  await accept(user, link);
+  await accept(user, link, "ed@shop.example");
   await user.button("Sign out").waitFor();
   assert.equal(await page.evaluate(() => document.cookie), "");
   await user.open("people");
@@ -120,7 +122,7 @@ exports.editor = async (user) => {
   });
   await signOut(user);
   await user.sees("Sign in to continue", tab);
-  await accept(user, link);
+  await page.goto(link);
   await user.sees("has already been used");
   await user.audit();
 };
