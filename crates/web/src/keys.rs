@@ -44,6 +44,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "key_restrictions",
             sql: include_str!("../migrations/sqlite/0004_key_restrictions.sql"),
         },
+        Migration {
+            version: 5,
+            name: "session_origins",
+            sql: include_str!("../migrations/sqlite/0005_session_origins.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -65,6 +70,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 4,
             name: "key_restrictions",
             sql: include_str!("../migrations/postgres/0004_key_restrictions.sql"),
+        },
+        Migration {
+            version: 5,
+            name: "session_origins",
+            sql: include_str!("../migrations/postgres/0005_session_origins.sql"),
         },
     ],
 };

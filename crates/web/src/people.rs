@@ -25,7 +25,9 @@ use crate::keys::{CreateKeyError, CreatedKey, Keys, NewKey};
 use crate::secret::Secret;
 
 pub use crate::role::Role;
-pub use model::{NewPerson, PasswordLink, PeopleError, Person, Session, normalize_email};
+pub use model::{
+    Browser, ListedSession, NewPerson, PasswordLink, PeopleError, Person, Session, normalize_email,
+};
 
 /// Lifetime of a link, which an owner has to pass on by hand.
 const LINK_LIFETIME: Duration = Duration::from_hours(24);
@@ -33,7 +35,7 @@ const LINK_LIFETIME: Duration = Duration::from_hours(24);
 const IDLE_TIMEOUT: Duration = Duration::from_hours(2);
 /// Time after which a session ends in any case.
 const SESSION_LIFETIME: Duration = Duration::from_hours(12);
-/// Time after entering a password in which a session can change people and create API keys.
+/// Time after entering a password in which a session can change people, create API keys and end other sessions.
 const RECENT_PASSWORD: Duration = Duration::from_mins(10);
 /// Number of sessions that a person can have. Expired ones count too, so the table needs no cleanup.
 const MAX_SESSIONS: u32 = 10;
@@ -192,8 +194,7 @@ impl People {
         Ok(())
     }
 
-    /// Starts a session for a person whose password the caller has verified. A `new_hash` replaces that password. The session whose
-    /// cookie is `replaced` ends.
+    /// Starts a session for a person whose password the caller has verified. A `new_hash` replaces that password.
     ///
     /// # Errors
     /// [`PeopleError::Unauthenticated`] if the password has changed since `verified` was read.
@@ -201,7 +202,7 @@ impl People {
         &self,
         verified: &Person,
         new_hash: Option<String>,
-        replaced: Option<&Secret>,
+        browser: &Browser,
     ) -> Result<Session, PeopleError> {
         let mut tx = rows::lock(&self.store).await?;
         let mut found = rows::by_id(verified.id)
@@ -213,21 +214,21 @@ impl People {
                 person.has_password() && person.password_hash == verified.password_hash
             })
             .ok_or(PeopleError::Unauthenticated)?;
-        self.commit_session(tx, person, new_hash, replaced).await
+        self.commit_session(tx, person, new_hash, browser).await
     }
 
-    /// Uses up a link to set a password, and starts a session. The session whose cookie is `replaced` ends.
+    /// Uses up a link to set a password, and starts a session.
     pub async fn use_link(
         &self,
         token: &Secret,
         new_hash: String,
-        replaced: Option<&Secret>,
+        browser: &Browser,
     ) -> Result<Session, PeopleError> {
         let mut tx = rows::lock(&self.store).await?;
         let find = rows::by_link(self.keys.hash(&token.0));
         let mut found = find.run_in(&mut tx, rows::person).await?;
         let person = found.pop().ok_or(PeopleError::InvalidLink)?;
-        self.commit_session(tx, person, Some(new_hash), replaced)
+        self.commit_session(tx, person, Some(new_hash), browser)
             .await
     }
 
@@ -241,6 +242,28 @@ impl People {
         let mut tx = self.store.begin().await?;
         rows::delete_session(&mut tx, session).await?;
         self.keys.commit_revocation(tx, &[session]).await
+    }
+
+    /// Lists the sessions of the person who has the session `current`, newest first.
+    pub async fn sessions(&self, current: Uuid) -> Result<Vec<ListedSession>, StoreError> {
+        rows::sessions_beside(current)
+            .read(&self.store, rows::listed_session)
+            .await
+    }
+
+    /// Ends one of the caller's own sessions. That needs a recent password, or a thief could keep signing the person out.
+    pub async fn end_session(&self, public_id: Uuid, by: &Caller) -> Result<(), PeopleError> {
+        let current = by.session().ok_or(PeopleError::UnknownSession)?;
+        let mut tx = self.begin_as(Some(by)).await?;
+        let own: Vec<Uuid> = rows::sessions_beside(current)
+            .run_in(&mut tx, |row| row.get("id"))
+            .await?;
+        let session = own
+            .into_iter()
+            .find(|id| model::public_id(*id) == public_id)
+            .ok_or(PeopleError::UnknownSession)?;
+        rows::delete_session(&mut tx, session).await?;
+        Ok(self.keys.commit_revocation(tx, &[session]).await?)
     }
 
     /// Reads people, without the temporary passwords of other processes.
@@ -339,10 +362,10 @@ impl People {
         mut tx: Tx,
         mut person: Person,
         new_hash: Option<String>,
-        replaced: Option<&Secret>,
+        browser: &Browser,
     ) -> Result<Session, PeopleError> {
         // The browser overwrites its cookie, so only someone who has copied the old one could still use that session.
-        let mut ended = match replaced {
+        let mut ended = match &browser.replaced {
             Some(cookie) => {
                 rows::delete_session_by_hash(&mut tx, self.keys.hash(&cookie.0)).await?
             }
@@ -359,7 +382,7 @@ impl People {
         let id = Uuid::from_bytes(self.store.entropy().bytes());
         let secret = Secret(self.keys.new_secret(person.process_tag.is_some()));
         let hash = self.keys.hash(&secret.0);
-        rows::insert_session(&mut tx, id, person.id, hash, IDLE_TIMEOUT).await?;
+        rows::insert_session(&mut tx, id, person.id, hash, browser, IDLE_TIMEOUT).await?;
         self.keys.commit_revocation(tx, &ended).await?;
         Ok(Session { id, secret, person })
     }

@@ -1,6 +1,5 @@
 // The frame of the console: the sidebar, signing in, and the choice of the screen for a URL.
 import {
-  changePassword,
   extendWhileActive,
   passwordPage,
   signInDialog,
@@ -20,6 +19,7 @@ import { fill, h, icon } from "./lib/dom.js";
 import { hasInput, mayDiscard } from "./lib/forms.js";
 import { languages, loadLanguages } from "./lib/languages.js";
 import { downloaded, href, needsReload, View } from "./lib/router.js";
+import { sessionsDialog } from "./lib/sessions.js";
 import {
   button,
   empty,
@@ -360,7 +360,7 @@ function renderSidebar(view) {
           h("span", {}, caller.name),
         ),
         me &&
-          button("Change password", () => changePassword(me), {
+          button("Password and sessions", () => sessionsDialog(me), {
             kind: "quiet",
             icon: "key",
             iconOnly: true,

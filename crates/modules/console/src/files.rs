@@ -29,6 +29,7 @@ const FILES: &[(&str, &str)] = embed![
     "lib/parallel.js",
     "lib/router.js",
     "lib/secret.js",
+    "lib/sessions.js",
     "lib/shop.js",
     "lib/thumbnail.js",
     "lib/ui.js",

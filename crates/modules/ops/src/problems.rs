@@ -30,7 +30,7 @@ problem_sets! {
     NotFoundProblems = [ProblemKind::NOT_FOUND];
     /// Problems of changing or removing a person.
     PersonProblems = [OpsProblem::REAUTHENTICATION_REQUIRED, ProblemKind::NOT_FOUND, OpsProblem::LAST_OWNER];
-    /// Problem of inviting a person or creating an API key.
+    /// Problem of inviting a person, creating an API key or ending another session.
     GrantProblems = [OpsProblem::REAUTHENTICATION_REQUIRED];
     /// Problems of signing in.
     SignInProblems = [ProblemKind::UNAUTHENTICATED, ProblemKind::FORBIDDEN, ProblemKind::STORAGE_FULL];
@@ -57,7 +57,9 @@ pub(crate) fn people_problem(error: PeopleError) -> Problem {
             Problem::new(ProblemKind::VALIDATION).errors(errors)
         }
         PeopleError::EmailTaken => Problem::invalid("/email", &detail),
-        PeopleError::NotFound | PeopleError::InvalidLink => Problem::new(ProblemKind::NOT_FOUND),
+        PeopleError::NotFound | PeopleError::UnknownSession | PeopleError::InvalidLink => {
+            Problem::new(ProblemKind::NOT_FOUND)
+        }
         PeopleError::LastOwner => Problem::new(OpsProblem::LAST_OWNER),
         PeopleError::MissingScope(scope) => forbidden(scope),
         PeopleError::LimitedCaller | PeopleError::TemporaryCaller | PeopleError::OrphanedKey => {

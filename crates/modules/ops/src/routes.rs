@@ -14,6 +14,7 @@ mod people;
 mod problems;
 mod readyz;
 mod session;
+mod sessions;
 mod switches;
 
 use std::sync::Arc;
@@ -77,6 +78,8 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         Route::new(routes!(session::look_up_password_link), Open, Control).kind(RouteKind::SignIn),
         Route::new(routes!(session::extend_session), AnyKey, Control).volatile(),
         Route::new(routes!(session::delete_session), AnyKey, Control),
+        Route::new(routes!(sessions::list_sessions), AnyKey, Control),
+        Route::new(routes!(sessions::revoke_session), AnyKey, Control),
         Route::new(routes!(healthz::get_health), Open, Control).kind(RouteKind::Probe),
         Route::new(routes!(readyz::get_readiness), Open, Control).kind(RouteKind::Probe),
         Route::new(routes!(metrics::get_metrics), Key(MetricsRead), Control).kind(RouteKind::Probe),

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use stanchion_limiter::{Check, Initial, Limit, Limiter, OwnedCheck, Rate, Verdict};
 use stanchion_web::auth::{Caller, invalid_credentials};
-use stanchion_web::people::{People, PeopleError, Person, Session, normalize_email};
+use stanchion_web::people::{Browser, People, PeopleError, Person, Session, normalize_email};
 use stanchion_web::{Host, Problem, ProblemKind, Secret};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
@@ -49,8 +49,7 @@ pub(crate) struct Attempt {
     pub(crate) new_password: Option<String>,
     /// The browser's device cookie.
     pub(crate) device: Option<Secret>,
-    /// The browser's session cookie. Its session ends if the attempt succeeds.
-    pub(crate) replaced: Option<Secret>,
+    pub(crate) browser: Browser,
 }
 
 impl SignIn {
@@ -131,7 +130,7 @@ impl SignIn {
         let changed_password = new_hash.is_some();
         let session = self
             .people
-            .sign_in(&person, new_hash, attempt.replaced.as_ref())
+            .sign_in(&person, new_hash, &attempt.browser)
             .await
             .map_err(people_problem)?;
         tracing::info!(person = id, client = %caller.client, changed_password, "signed in");
@@ -143,7 +142,7 @@ impl SignIn {
         &self,
         token: &str,
         new_password: &str,
-        replaced: Option<&Secret>,
+        browser: &Browser,
         caller: &Caller,
     ) -> Result<Session, Problem> {
         let token = decode_link(token)?;
@@ -152,7 +151,7 @@ impl SignIn {
         let hash = self.hasher.hash_new(new_password, &person.email).await?;
         let session = self
             .people
-            .use_link(&token, hash, replaced)
+            .use_link(&token, hash, browser)
             .await
             .map_err(people_problem)?;
         tracing::info!(person = %person.id, client = %caller.client, "password set with a link");

@@ -78,7 +78,9 @@ async fn only_the_allowed_routes_need_no_credentials() {
     let without_scope = with(|access| access == Access::AnyKey);
     let own = [
         "DELETE /v1/session",
+        "DELETE /v1/sessions/{id}",
         "GET /v1/keys/current",
+        "GET /v1/sessions",
         "POST /v1/session/extend",
     ];
     assert_eq!(without_scope, own.map(str::to_owned).into());
@@ -152,7 +154,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 153, "check the access of the new route");
+    assert_eq!(checked, 155, "check the access of the new route");
 }
 
 #[tokio::test]

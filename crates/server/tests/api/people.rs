@@ -2,6 +2,7 @@
 
 mod attacks;
 mod invitations;
+mod sessions;
 mod shop;
 mod takeovers;
 mod tracking;

@@ -1,3 +1,5 @@
+use std::net::IpAddr;
+
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 
@@ -65,6 +67,43 @@ pub struct Session {
     pub person: Person,
 }
 
+/// The browser in which a session starts.
+pub struct Browser {
+    /// Its address.
+    pub address: IpAddr,
+    /// Its `User-Agent`, of which the first 256 characters are stored.
+    pub user_agent: Option<String>,
+    /// Its present session cookie. That session ends.
+    pub replaced: Option<Secret>,
+}
+
+/// A session as its person sees it.
+#[derive(Debug)]
+pub struct ListedSession {
+    /// A hash of the session's id, because the id itself is half of the credentials.
+    pub public_id: Uuid,
+    /// Whether it is the caller's session.
+    pub is_current: bool,
+    /// Address from which it was started; `None` if release 0.2 has started it.
+    pub address: Option<String>,
+    /// The `User-Agent` that has started it, if it is known.
+    pub user_agent: Option<String>,
+    /// Time of the sign-in.
+    pub created_at: Timestamp,
+    /// Time at which it ends unless it is extended.
+    pub expires_at: Timestamp,
+}
+
+/// Returns [`ListedSession::public_id`].
+pub(super) fn public_id(session: Uuid) -> Uuid {
+    let mut bytes = [0; 16];
+    blake3::Hasher::new_derive_key("stanchion 2027-01 public id of a session")
+        .update(session.as_bytes())
+        .finalize_xof()
+        .fill(&mut bytes);
+    Uuid::from_bytes(bytes)
+}
+
 /// Error of an operation on people, or of a caller who manages API keys.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -80,6 +119,9 @@ pub enum PeopleError {
     /// The person is unknown.
     #[error("this person does not exist or has been removed")]
     NotFound,
+    /// The caller has no such session.
+    #[error("this session does not exist or has ended")]
+    UnknownSession,
     /// The link is unknown, used, expired or withdrawn.
     #[error("this link has expired or has already been used; ask an owner for a new one")]
     InvalidLink,
@@ -100,7 +142,9 @@ pub enum PeopleError {
     )]
     OrphanedKey,
     /// The session's password was entered too long ago.
-    #[error("changing people and creating API keys require a recent password; sign in again")]
+    #[error(
+        "changing people, creating API keys and ending other sessions require a recent password; sign in again"
+    )]
     ReauthenticationRequired,
     /// The change would outlive the caller's temporary credentials.
     #[error(

@@ -4,7 +4,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError, Tx, TxKind};
 
-use super::model::{NewPerson, Person};
+use super::model::{Browser, ListedSession, NewPerson, Person, public_id};
 use crate::role::Role;
 
 const BY_EMAIL: &str =
@@ -18,6 +18,9 @@ const DELETE_LINKS: &str =
 const TRIM_SESSIONS: &str = "DELETE FROM stanchion_web.sessions WHERE person_id = $1
     AND id NOT IN (SELECT id FROM stanchion_web.sessions WHERE person_id = $1 ORDER BY expires_at DESC LIMIT $2)
     RETURNING id";
+const SESSIONS_OF: &str = "SELECT id, id = $1 AS is_current, address, user_agent, created_at, expires_at FROM stanchion_web.sessions
+    WHERE person_id = (SELECT person_id FROM stanchion_web.sessions WHERE id = $1) AND expires_at > now() ORDER BY created_at DESC";
+const MAX_USER_AGENT_CHARS: usize = 256;
 
 /// Begins a transaction that no other writer of people runs beside. SQLite has only one writer anyway.
 pub(super) async fn lock(store: &Store) -> Result<Tx, StoreError> {
@@ -206,15 +209,39 @@ pub(super) async fn insert_session(
     id: Uuid,
     person: Uuid,
     hash: [u8; 32],
+    browser: &Browser,
     idle_timeout: Duration,
 ) -> Result<(), StoreError> {
-    let sql = "INSERT INTO stanchion_web.sessions (id, person_id, hash, created_at, expires_at) VALUES ($1, $2, $3, now(), now() + $4)";
+    let sql = "INSERT INTO stanchion_web.sessions (id, person_id, hash, created_at, expires_at, address, user_agent)
+        VALUES ($1, $2, $3, now(), now() + $4, $5, $6)";
+    let user_agent: Option<String> = browser
+        .user_agent
+        .as_ref()
+        .map(|text| text.chars().take(MAX_USER_AGENT_CHARS).collect());
     let insert = Query::new("session_insert", sql)
         .bind(id)
         .bind(person)
         .bind(hash.to_vec())
-        .bind_duration(idle_timeout);
+        .bind_duration(idle_timeout)
+        .bind(browser.address.to_string())
+        .bind(user_agent);
     execute(tx, insert).await
+}
+
+/// Lists the valid sessions of the person who has the session `current`, newest first.
+pub(super) fn sessions_beside(current: Uuid) -> Query {
+    Query::new("session_list", SESSIONS_OF).bind(current)
+}
+
+pub(super) fn listed_session(row: &Row<'_>) -> Result<ListedSession, StoreError> {
+    Ok(ListedSession {
+        public_id: public_id(row.get("id")?),
+        is_current: row.get("is_current")?,
+        address: row.get("address")?,
+        user_agent: row.get("user_agent")?,
+        created_at: row.time("created_at")?,
+        expires_at: row.time("expires_at")?,
+    })
 }
 
 pub(super) async fn extend_session(
@@ -276,6 +303,7 @@ mod tests {
             DELETE_LINKS,
             IF_ORPHANED,
             ORPHAN_KEYS,
+            SESSIONS_OF,
             TRIM_SESSIONS,
         ] {
             // These are not tables, but rows that the statement has already found.

@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::header::SET_COOKIE;
+use axum::http::header::{SET_COOKIE, USER_AGENT};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ use stanchion_web::browser::{SecretCookie, is_cross_origin};
 use stanchion_web::describe::ContentProblems;
 use stanchion_web::extract::Small;
 use stanchion_web::json::not_null;
-use stanchion_web::people::Session;
+use stanchion_web::people::{Browser, Session};
 use stanchion_web::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
@@ -96,7 +96,7 @@ pub(crate) async fn create_session(
         password,
         new_password,
         device: SecretCookie::DEVICE.read(&headers),
-        replaced: SecretCookie::SESSION.read(&headers),
+        browser: browser_of(&caller, &headers),
     };
     let session = ops.sign_in.with_password(attempt, &caller).await?;
     Ok(respond(&ops, &headers, session))
@@ -122,10 +122,10 @@ pub(crate) async fn set_password(
         token,
         new_password,
     } = input.0;
-    let replaced = SecretCookie::SESSION.read(&headers);
+    let browser = browser_of(&caller, &headers);
     let session = ops
         .sign_in
-        .with_link(&token, &new_password, replaced.as_ref(), &caller)
+        .with_link(&token, &new_password, &browser, &caller)
         .await?;
     Ok(respond(&ops, &headers, session))
 }
@@ -182,7 +182,18 @@ pub(crate) async fn delete_session(
     Ok((StatusCode::NO_CONTENT, [(SET_COOKIE, cookie)]).into_response())
 }
 
-fn session_of(caller: &Caller) -> Result<Uuid, Problem> {
+fn browser_of(caller: &Caller, headers: &HeaderMap) -> Browser {
+    let user_agent = headers
+        .get(USER_AGENT)
+        .and_then(|field| field.to_str().ok());
+    Browser {
+        address: caller.client,
+        user_agent: user_agent.map(str::to_owned),
+        replaced: SecretCookie::SESSION.read(headers),
+    }
+}
+
+pub(super) fn session_of(caller: &Caller) -> Result<Uuid, Problem> {
     let detail = "an API key or a token has no session";
     caller
         .session()

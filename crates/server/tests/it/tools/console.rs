@@ -186,6 +186,7 @@ journeys! {
     an_invited_editor_changes_products_but_not_stock: on_empty_server("editor"),
     warehouse_staff_receive_a_draft_by_its_sku: on_empty_server("warehouse"),
     the_api_key_of_a_removed_owner_is_listed_and_revoked: on_empty_server("removal"),
+    slow_a_viewer_ends_the_session_on_their_phone: on_empty_server("sessions"),
     an_invitation_waits_for_a_recent_password: with_an_old_session("confirmation"),
     keys_switches_and_mitigations_are_managed: on_empty_server("settings"),
     a_missing_narrow_or_revoked_key_limits_the_screens: on_empty_server("keys"),

@@ -114,7 +114,8 @@ exports.editor = async (user) => {
   await user.link("Activity").click();
   await user.row(/Raised prices by 10%.*Kept mug\s*Ed/).waitFor();
 
-  await user.press("Change password");
+  await user.press("Password and sessions");
+  await user.press("Change password", user.dialog);
   await user.confirm("Change password", {
     "Current password": PASSWORD,
     "New password": "walnut comet harbor",
@@ -167,6 +168,25 @@ exports.removal = async (user) => {
   await user.press("Revoke", user.row("spare"));
   await user.confirm("Revoke");
   await user.sees("Nothing to review");
+};
+
+exports.sessions = async (user) => {
+  await join(user, "Vic", "vic@shop.example", "viewer");
+  await fetch(`${user.base}/v1/session`, {
+    method: "POST",
+    headers: {
+      "content-type": "application/json",
+      "user-agent": `Mozilla/5.0 (Android 16; Mobile) Firefox/140.0 <img src=x>`,
+    },
+    body: JSON.stringify({ email: "vic@shop.example", password: PASSWORD }),
+  });
+  await user.press("Password and sessions");
+  await user.sees("Firefox on Android", user.dialog);
+  await user.audit();
+  await user.press("End session", user.dialog);
+  await user.button("End session").waitFor({ state: "detached" });
+  await user.sees("This browser", user.dialog);
+  assert.equal(await user.dialog.getByRole("listitem").count(), 1);
 };
 
 exports.confirmation = async (user) => {
