@@ -195,6 +195,7 @@ exports.filters = async (user) => {
   });
   await user.sees("filters and facets treat them as one", user.dialog);
   await user.press("Import now");
+  await user.press("Done");
   const { id } = await user.until(
     "/v1/products?sku=TEE-0",
     ({ items }) => items[0],
