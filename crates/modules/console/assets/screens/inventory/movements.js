@@ -11,8 +11,8 @@ const KINDS = {
   configured: "Settings changed",
   renamed: "SKU changed",
   reserved: "Held",
-  amended: "Reservation changed",
-  reallocated: "Reservation moved",
+  amended: "Order or cart changed",
+  reallocated: "Order or cart moved",
   imported: "Orders taken over",
   fulfilled: "Shipped",
 };
@@ -25,7 +25,7 @@ const kindOf = ({ kind, confirmed_delta }) =>
 
 /** Shows the end of a UUIDv7, because its start is the time. @param {string} id */
 const reservationLink = (id) =>
-  h("a", { href: href(["orders", id]) }, `Reservation …${id.slice(-8)}`);
+  h("a", { href: href(["orders", id]) }, `Order or cart …${id.slice(-8)}`);
 
 /** Explains why the units on hand have not changed as reported. @param {Schemas["Movement"]} movement */
 function unappliedNote({

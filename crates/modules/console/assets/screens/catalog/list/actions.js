@@ -203,7 +203,7 @@ export const actions = (tree) => [
   {
     title: "Delete",
     label: ({ changed }) => `Delete ${plural(changed, "product")}`,
-    hint: "This deletes the products with their variants and images, and writes off their stock. For 30 days, you can restore them under Activity, but without their stock. If you only want to stop selling them, archive them instead.",
+    hint: "This deletes the products with their variants and images, and writes off their stock. For 30 days, you can restore them under Activity. If you only want to stop selling them, archive them instead.",
     // Without this scope, the server skips products that have stock.
     controls: (products, view, leftOut) =>
       can("stock:write") &&
