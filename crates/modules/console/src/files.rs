@@ -118,6 +118,7 @@ const FILES: &[(&str, &str)] = embed![
     "screens/inventory/scanner.js",
     "screens/inventory/shortages.js",
     "screens/inventory/sku.js",
+    "screens/inventory/sorting.js",
     "screens/jobs.js",
     "screens/jobs/brokers.js",
     "screens/jobs/bulk.js",

@@ -30,15 +30,17 @@ export const loadProduct = (product, signal) =>
 
 /** @param {Query} query @param {AbortSignal} [signal] @returns {Promise<{ items: Item[], next_cursor?: string | null }>} */
 export const listProducts = (query, signal) =>
-  api.get("/v1/products", { query: { ...query, details: details() }, signal });
+  api.get("/v1/products", { query: { details: details(), ...query }, signal });
 
-/** Loads products in this order, without those that were deleted. @param {string[]} ids @param {AbortSignal} [signal] */
-export async function productsById(ids, signal) {
+/** Loads products in this order, without those that were deleted. @param {string[]} ids @param {AbortSignal} [signal]
+ * @param {Query} [parameters] */
+export async function productsById(ids, signal, parameters) {
   /** @type {Map<string, Item>} */
   const found = new Map();
   for (let first = 0; first < ids.length; first += IDS_PER_REQUEST) {
     /** @type {Query} */
     const query = {
+      ...parameters,
       id: ids.slice(first, first + IDS_PER_REQUEST),
       limit: IDS_PER_REQUEST,
     };
@@ -76,7 +78,7 @@ export async function deleteProduct({ id, variants }) {
       if (error.kind === "stock-reserved")
         error.message = `${sku} is in a customer’s cart, so the product was not deleted. Archive it now, and delete it later.`;
       if (error.kind === "stock-unshipped")
-        error.message = `${sku} has orders that are not shipped, so the product was not deleted. Ship or cancel them in Inventory, or archive the product.`;
+        error.message = `${sku} has orders that are not shipped, so the product was not deleted. Ship or cancel them under Orders, or archive the product.`;
       if (error.status !== 412) throw error;
     }
   }

@@ -6,19 +6,23 @@ import { formDialog } from "../../lib/forms.js";
 import { card, table, toast } from "../../lib/ui.js";
 import { lineList } from "./lines.js";
 import { availableUnits, item, levelBadge, titleOf } from "./parts.js";
+import { variantOrder } from "./sorting.js";
 
 const MAX_COMPONENTS = 16;
 
 /** @typedef {{ stock: Schemas["Stock"], quantity: number }} Component */
 
 /** @param {{ sku: string, quantity: number }[] | undefined} components @param {AbortSignal} signal @returns {Promise<Component[]>} */
-export const readComponents = (components = [], signal) =>
-  Promise.all(
+export async function readComponents(components = [], signal) {
+  const all = await Promise.all(
     components.map(async ({ sku, quantity }) => ({
+      sku,
       quantity,
       stock: await api.get("/v1/stock/{sku}", { path: { sku }, signal }),
     })),
   );
+  return all.sort(await variantOrder(all, signal));
+}
 
 /** @param {Component[]} components */
 export function componentCard(components) {

@@ -148,7 +148,7 @@ export function shortLevels(view, locations, onChange) {
   const list = paged(view, {
     load: (cursor, signal) =>
       api.get("/v1/stock", {
-        query: { short: true, cursor, limit: 10 },
+        query: { short: true, sort: "product", cursor, limit: 10 },
         signal,
       }),
     render: ({ items }) =>

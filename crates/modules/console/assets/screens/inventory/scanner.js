@@ -33,7 +33,7 @@ export function scanner(view, onFound, onChange, label = "Add a product") {
   const find = async (query) =>
     (
       await api.get("/v1/stock", {
-        query: { ...query, limit: CHOICES },
+        query: { ...query, sort: "product", limit: CHOICES },
         signal: view.signal,
       })
     ).items;

@@ -15,6 +15,8 @@ import { partsOf, productOf, totalUnits } from "./parts.js";
 export function orderHistory(view, order, locations) {
   const parts = order.lines.flatMap(partsOf);
   /** @param {Units} units */
+  const indexOf = ({ sku }) => parts.findIndex((part) => part.sku === sku);
+  /** @param {Units} units */
   function describe({ sku, quantity, location }) {
     const part = parts.find((part) => part.sku === sku);
     const place =
@@ -36,7 +38,7 @@ export function orderHistory(view, order, locations) {
         h("span", { class: "muted grow" }, by && `by ${by}`),
         at && h("span", { class: "muted" }, dateTime(at)),
       ),
-      units.map(describe),
+      units.toSorted((a, b) => indexOf(a) - indexOf(b)).map(describe),
       note && h("div", { class: "muted" }, note),
     );
   return region(view, {

@@ -6,6 +6,7 @@ import { mapParallel } from "../../lib/parallel.js";
 import { href } from "../../lib/router.js";
 import { badge, time } from "../../lib/ui.js";
 import { item, nameOf, sellable, unitsAt } from "../inventory/parts.js";
+import { variantOrder } from "../inventory/sorting.js";
 
 /** @typedef {Omit<Schemas["HeldLine"], "components"> & { components?: Line[], stock?: Schemas["Stock"] }} Line
  *   `stock` has the name and the image, unless the variant has been deleted. */
@@ -15,7 +16,7 @@ import { item, nameOf, sellable, unitsAt } from "../inventory/parts.js";
 /** Keeps the URL of a lookup short. */
 const SKUS_PER_REQUEST = 25;
 
-/** Gives each line and component its `stock`. @param {Order[]} orders @param {AbortSignal} signal */
+/** Gives each line and component its `stock`, and sorts them. @param {Order[]} orders @param {AbortSignal} signal */
 export async function addProducts(orders, signal) {
   const lines = orders
     .flatMap((order) => order.lines)
@@ -30,6 +31,9 @@ export async function addProducts(orders, signal) {
     pages.flatMap(({ items }) => items).map((stock) => [stock.sku, stock]),
   );
   for (const line of lines) line.stock = bySku.get(line.sku);
+  const compare = await variantOrder(lines, signal);
+  for (const order of orders) order.lines.sort(compare);
+  for (const line of lines) line.components?.sort(compare);
 }
 
 /** Reads orders as they are now, with their products and ETags. @param {string[]} ids @param {AbortSignal} signal

@@ -5,6 +5,7 @@ import { dateTime, number, plural } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import { button, card, empty, linkButton, page } from "../../lib/ui.js";
 import { item, nameOf, sellable, titleOf } from "../inventory/parts.js";
+import { variantOrder } from "../inventory/sorting.js";
 import {
   numberOf,
   orderLink,
@@ -32,6 +33,10 @@ export async function pickPage(view, locations) {
   }));
   const open = parcels.filter(({ picks }) => picks.length > 0);
   const picks = open.flatMap(({ picks }) => picks);
+  const compare = await variantOrder(
+    picks.map(({ part }) => part),
+    view.signal,
+  );
   rememberList("Pick list");
 
   async function ship() {
@@ -58,7 +63,7 @@ export async function pickPage(view, locations) {
       ],
     },
     open.length > 0
-      ? card({ title: "From the shelves" }, shelfList(picks))
+      ? card({ title: "From the shelves" }, shelfList(addUp(picks, compare)))
       : card({}, empty({ icon: "check", title: "Nothing is left to pick" })),
     parcels.length > 0 &&
       card(
@@ -66,7 +71,9 @@ export async function pickPage(view, locations) {
         h(
           "ul",
           { class: "list pick-parcels" },
-          parcels.map(({ order, picks }) => parcel(order, picks, location)),
+          parcels.map(({ order, picks }) =>
+            parcel(order, addUp(picks, compare), location),
+          ),
         ),
       ),
   );
@@ -100,8 +107,9 @@ function picksOf(order, location, locations) {
     .filter(({ quantity }) => quantity > 0);
 }
 
-/** Adds up the units of each SKU at each place, in the order of places and SKUs. @param {Pick[]} picks */
-function addUp(picks) {
+/** Adds up the units of each SKU at each place, in the order of places and variants.
+ * @param {Pick[]} picks @param {(a: Line, b: Line) => number} compareParts */
+function addUp(picks, compareParts) {
   /** @type {Map<string, Pick & { orders: Set<Order> }>} */
   const totals = new Map();
   for (const pick of picks) {
@@ -117,13 +125,13 @@ function addUp(picks) {
   }
   const { compare } = new Intl.Collator(undefined, { numeric: true });
   return [...totals.values()].sort(
-    (a, b) => compare(a.place, b.place) || compare(a.part.sku, b.part.sku),
+    (a, b) => compare(a.place, b.place) || compareParts(a.part, b.part),
   );
 }
 
-/** @param {Pick[]} picks */
+/** @param {ReturnType<typeof addUp>} picks */
 function shelfList(picks) {
-  const rows = addUp(picks).map(({ part, place, quantity, orders }) =>
+  const rows = picks.map(({ part, place, quantity, orders }) =>
     h(
       "li",
       {},
@@ -140,9 +148,9 @@ function shelfList(picks) {
   return h("ul", { class: "pick-shelves" }, rows);
 }
 
-/** @param {Order} order @param {Pick[]} picks @param {string | null} location */
+/** @param {Order} order @param {Pick[]} picks Added up. @param {string | null} location */
 function parcel(order, picks, location) {
-  const contents = addUp(picks).map(({ part, place, quantity }) =>
+  const contents = picks.map(({ part, place, quantity }) =>
     h(
       "div",
       {},

@@ -261,3 +261,39 @@ exports.orderHistory = async (user) => {
   await user.open("orders/nonsense");
   await user.sees("does not exist");
 };
+
+exports.orderSizes = async (user) => {
+  const { page } = user;
+  await fillShop(user);
+  await user.api("POST", "/v1/products", {
+    name: "Linen tee",
+    status: "active",
+    options: [{ name: "Size", values: ["S", "M", "L"] }],
+    variants: ["S", "M", "L"].map((Size) => ({
+      sku: `TEE-${Size}`,
+      options: { Size },
+      regular_price: 2000,
+      stock: { on_hand: 9 },
+    })),
+  });
+  const sizes = [/TEE-S/, /TEE-M/, /TEE-L/];
+  await order(user, "1001", { "TEE-L": 1, MUG: 1 });
+  await order(user, "1002", { "TEE-L": 1, "TEE-M": 1, "TEE-S": 1 });
+  await signInAsStaff(user);
+
+  await user.open("orders");
+  await shows(user, ".order-lines li", /MUG/, /TEE-L/, ...sizes);
+  await page.getByLabel("Select this page").check();
+  await user.link("Pick list").click();
+  await shows(user, ".pick-shelves li", /MUG/, ...sizes);
+  await user.link("Check parcel").last().click();
+  await shows(user, ".parcel-slots li", ...sizes);
+  await user.link("#1002").click();
+  await user.press("Ship");
+  await user.confirm("Ship");
+  await shows(user, ".order-history .good > div:not(.row)", /S$/, /M$/, /L$/);
+
+  await user.open("inventory/delivery");
+  await user.fill({ "Add a product": "linen" });
+  await shows(user, ".stock-choices button", ...sizes);
+};
