@@ -68,6 +68,12 @@ const SHOP = [
     load: () => import("./screens/inventory.js"),
   },
   {
+    name: "reports",
+    title: "Reports",
+    scopes: ["stock:read"],
+    load: () => import("./screens/reports.js"),
+  },
+  {
     name: "categories",
     title: "Categories",
     scopes: ["catalog:write"],

@@ -4,8 +4,10 @@ import { duration, number } from "./format.js";
 
 /** @typedef {{ x: number, y: number | null | undefined }} Point `x` is in seconds after the origin. A missing `y` is a gap. */
 /** @typedef {{ x: number, label: string, tone: Tone }} Mark A vertical line, which `legend` explains. */
-/** @typedef {{ from: number, to: number, origin: string, marks?: Mark[] }} Axis Seconds before and after the origin, such as "now". */
-/** @typedef {{ title: string, unit: string, points: Point[], tone?: Tone, top?: number }} Series `top` is the least end of the scale. */
+/** @typedef {{ from: number, to: number, origin: string, marks?: Mark[], steps?: number[], label?: (x: number) => string }} Axis
+ *   Seconds before and after the origin, such as "now". An axis in another unit has its own `steps` between labels, and its own `label`. */
+/** @typedef {{ title: string, unit: string, points: Point[], tone?: Tone, top?: number, total?: number }} Series
+ *   `top` is the least end of the scale. */
 
 const TIME_STEPS = [10, 30, 60, 120, 300, 900, 1800, 3600];
 
@@ -39,15 +41,17 @@ function segments(points) {
   return all.filter((segment) => segment.length > 0);
 }
 
+/** @param {number} seconds */
+const offset = (seconds) =>
+  `${seconds < 0 ? "−" : "+"}${duration(Math.abs(Math.round(seconds)) * 1000)}`;
+
 /** @param {number} x @param {Axis} axis */
-const timeLabel = (x, { origin }) =>
-  Math.round(x) === 0
-    ? origin
-    : `${x < 0 ? "−" : "+"}${duration(Math.abs(Math.round(x)) * 1000)}`;
+const timeLabel = (x, { origin, label = offset }) =>
+  Math.round(x) === 0 ? origin : label(x);
 
 /** Returns up to five round times. @param {Axis} axis */
-function ticks({ from, to }) {
-  const step = TIME_STEPS.find((step) => (to - from) / step < 4) ?? to - from;
+function ticks({ from, to, steps = TIME_STEPS }) {
+  const step = steps.find((step) => (to - from) / step < 4) ?? to - from;
   const first = Math.ceil(from / step);
   return Array.from(
     { length: Math.floor(to / step) - first + 1 },
@@ -55,10 +59,10 @@ function ticks({ from, to }) {
   );
 }
 
-/** Draws a series below its last value. Pointing at the chart shows the value at that time instead.
+/** Draws a series below its `total`, or else its last value. Pointing at the chart shows the value at that time instead.
  * @param {Series} series @param {Axis} axis */
 export function chart(
-  { title, unit, points: all, tone = "info", top: least = 0 },
+  { title, unit, points: all, tone = "info", top: least = 0, total },
   axis,
 ) {
   const points = all.filter(({ x }) => x >= axis.from);
@@ -108,12 +112,14 @@ export function chart(
   );
 
   const [reading, cursor] = [h("p"), svg("g")];
-  /** @param {Point | undefined} point @param {boolean} [isPointedAt] */
-  function select(point, isPointedAt) {
+  /** @param {Point} [pointedAt] */
+  function select(pointedAt) {
+    const point =
+      pointedAt ?? (total === undefined ? points.at(-1) : undefined);
     fill(
       reading,
-      h("strong", {}, quantity(point?.y, unit)),
-      point && isPointedAt && h("small", {}, timeLabel(point.x, axis)),
+      h("strong", {}, quantity(point ? point.y : total, unit)),
+      pointedAt && h("small", {}, timeLabel(pointedAt.x, axis)),
     );
     fill(
       cursor,
@@ -130,10 +136,7 @@ export function chart(
     const box = figure.getBoundingClientRect();
     const distance = (/** @type {Point} */ { x }) =>
       Math.abs(box.left + (box.width * left(x)) / 100 - clientX);
-    select(
-      points.toSorted((one, other) => distance(one) - distance(other))[0],
-      true,
-    );
+    select(points.toSorted((one, other) => distance(one) - distance(other))[0]);
   }
   const stretched = svg(
     "svg",
@@ -150,11 +153,11 @@ export function chart(
     {
       class: "plot",
       onpointermove,
-      onpointerleave: () => select(points.at(-1)),
+      onpointerleave: () => select(),
     },
     figure,
   );
-  select(points.at(-1));
+  select();
   return h(
     "figure",
     { class: `chart ${tone}` },

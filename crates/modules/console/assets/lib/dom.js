@@ -79,6 +79,7 @@ export function shortcutLetter({
 const ICONS = {
   overview: "M2.5 7L8 2l5.5 5v6.5h-4v-4h-3v4h-4z",
   orders: "M3 5h10l.5 9h-11zM5.5 7.5v-3a2.5 2.5 0 0 1 5 0v3",
+  reports: "M2 2v12h12M5.5 11V8M9 11V4M12.5 11V6.5",
   health: "M1.5 8.5h3l2-5.5 3 10 2-4.5h3",
   catalog: "M2 2h7l5.5 5.5-7 7L2 9zM5.3 5.3h.1",
   inventory: "M8 1.5l6 3v7l-6 3-6-3v-7zM2 4.5l6 3 6-3M8 7.5v7",

@@ -71,6 +71,11 @@ export const dateTime = (at) =>
 export const day = (at) =>
   new Date(at).toLocaleDateString(undefined, { dateStyle: "medium" });
 
+/** Formats a date such as "2027-01-31", which is the same in every time zone.
+ * @param {string} date @param {Intl.DateTimeFormatOptions} [options] */
+export const calendarDay = (date, options = { dateStyle: "medium" }) =>
+  new Date(date).toLocaleDateString(undefined, { ...options, timeZone: "UTC" });
+
 /** Returns the time of day. @param {string | number} at */
 export const clock = (at) =>
   new Date(at).toLocaleTimeString(undefined, { hourCycle: "h23" });

@@ -1,10 +1,11 @@
 // The first screen: what needs doing today.
 import { can } from "../lib/api.js";
 import { page, region } from "../lib/ui.js";
-import { productCards } from "./overview/attention.js";
+import { productCards, reorderCard } from "./overview/attention.js";
 import { failures } from "./overview/failures.js";
 import { ordersToday } from "./overview/orders.js";
 import { firstSteps, isShopEmpty } from "./overview/start.js";
+import { salesCard } from "./reports/parts.js";
 
 /** Each part loads by itself, so that one failure does not hide the others. @param {View} view */
 export function render(view) {
@@ -18,7 +19,11 @@ export function render(view) {
       render: (isEmpty) =>
         isEmpty
           ? firstSteps(view)
-          : [can("stock:read") && ordersToday(view), productCards(view)],
+          : [
+              can("stock:read") && [ordersToday(view), reorderCard(view)],
+              productCards(view),
+              can("stock:read") && salesCard(view),
+            ],
     }),
   );
 }

@@ -171,6 +171,7 @@ journeys! {
     slow_a_morning_in_the_warehouse_is_spent_on_a_phone: on_empty_server("morning"),
     slow_orders_are_found_and_tell_their_history: on_empty_server("orderHistory"),
     an_orders_sizes_keep_the_order_of_their_product: on_empty_server("orderSizes"),
+    what_sells_is_reported_reordered_and_received: on_empty_server("reorder"),
     what_runs_out_is_found_by_name: on_empty_server("runningOut"),
     a_delivery_is_scanned_and_received_once: on_empty_server("delivery"),
     a_count_on_a_phone_undoes_no_shipment: on_empty_server("count"),

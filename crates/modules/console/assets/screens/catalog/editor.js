@@ -23,6 +23,7 @@ import { href } from "../../lib/router.js";
 import { loadShop, shop } from "../../lib/shop.js";
 import { button, card, linkButton, page, time, toast } from "../../lib/ui.js";
 import { Tree } from "../categories/model.js";
+import { salesCard } from "../reports/parts.js";
 import { translationCard } from "../translations/card.js";
 import { attributeEditor } from "./editor/attributes.js";
 import {
@@ -235,6 +236,7 @@ export async function editor(view, id) {
       ],
     },
     element,
+    stored && can("stock:read") && salesCard(view, stored.id),
     stored && isEditable && historyCard(view, stored.id, catalog.tree),
     stored && isEditable && deletionCard(stored, element),
   );

@@ -1,5 +1,5 @@
 // The form for a delivery, a count or a transfer. Each line is saved on its own and then leaves the form, so only failed lines remain.
-import { can, Problem } from "../../lib/api.js";
+import { api, can, Problem } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { number, plural } from "../../lib/format.js";
 import {
@@ -31,7 +31,7 @@ import { catchScans } from "./scanner.js";
 /** @typedef {import("./operations.js").Entry} Entry */
 
 /** @param {View} view @param {import("./operations.js").Operation} operation @param {Schemas["Location"][]} locations */
-export function batchPage(view, operation, locations) {
+export async function batchPage(view, operation, locations) {
   const { title, subtitle, hasDestination } = operation;
   /** @type {Parameters<typeof page>[0]} */
   const header = {
@@ -195,9 +195,22 @@ export function batchPage(view, operation, locations) {
   for (const event of ["input", "click", "keyup"])
     element.addEventListener(event, protect);
   catchScans(view, lines.finder.focus);
+  const stock = await takeFromUrl(view);
+  // The quantity stays empty, because what has arrived can differ from what was ordered.
+  const first = stock && lines.add(stock, null);
   // The frame focuses the view after it has been rendered.
-  setTimeout(lines.finder.focus);
+  setTimeout(() => (first ? first.control.focus() : lines.finder.focus()));
   return page(header, element);
+}
+
+/** Reads the variant that a link names as `?sku=`, and takes it out of the URL so that a reload does not add it again. @param {View} view */
+async function takeFromUrl(view) {
+  const sku = view.query.get("sku");
+  if (!sku) return undefined;
+  const query = { sku };
+  const { items } = await api.get("/v1/stock", { query, signal: view.signal });
+  view.setQuery({ sku: null });
+  return items.find(({ components }) => !components);
 }
 
 /** @param {import("./operations.js").Operation} operation @param {Entry[]} saved @param {Schemas["Location"][]} locations */

@@ -86,7 +86,7 @@ export function lineList(
     return false;
   }
 
-  /** @param {Schemas["Stock"]} stock @param {number} quantity */
+  /** @param {Schemas["Stock"]} stock @param {number | null} quantity */
   function add(stock, quantity) {
     const control = integerInput("", {
       value: quantity,
@@ -136,6 +136,7 @@ export function lineList(
     lines.push(line);
     list.prepend(row);
     update();
+    return line;
   }
 
   /** Waits for the last scans, and returns the lines if all of them are valid. */

@@ -1,15 +1,62 @@
-// Products that are sold out, running low or without an image.
+// Products that need a reorder, or are sold out, running low or without an image.
 import { api, can } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { number } from "../../lib/format.js";
+import { number, plural } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import { framed } from "../../lib/thumbnail.js";
-import { badge, card, empty, region } from "../../lib/ui.js";
+import { badge, card, empty, linkButton, region } from "../../lib/ui.js";
+import { catchingUp, daysLeftBadge } from "../reports/parts.js";
 
 /** Number of products in each card. */
 const SHOWN = 3;
 /** A variant without a threshold is running low at this number of units. */
 const FEW_UNITS = 3;
+
+/** Names the variants that will run out first. @param {View} view */
+export const reorderCard = (view) =>
+  region(view, {
+    load: (signal) =>
+      api.get("/v1/reports/reorder", {
+        query: { days: 30, limit: SHOWN },
+        signal,
+      }),
+    render(report) {
+      const { items, total } = report;
+      const warning = catchingUp(report);
+      if (total === 0)
+        return card(
+          { title: "Reorder" },
+          warning || empty({ icon: "check", title: "Nothing to reorder" }),
+        );
+      const element = card(
+        {
+          title: `${plural(total, "variant")} to reorder`,
+          subtitle:
+            "At the recent rate of sales, the stock will not last for 30 days.",
+          actions: linkButton("Reorder list", href(["reports", "reorder"])),
+        },
+        warning,
+        h("ul", { class: "list" }, items.map(reorderItem)),
+      );
+      element.classList.add("attention", "today");
+      return element;
+    },
+  });
+
+/** @param {import("../reports/parts.js").Reorder} item */
+function reorderItem(item) {
+  const { sku, name, variant, quantity } = item;
+  return h(
+    "li",
+    {},
+    label(
+      href(["inventory", "stock", sku]),
+      name,
+      `Reorder ${number(quantity)} × ${variant || sku}`,
+    ),
+    daysLeftBadge(item),
+  );
+}
 
 /** No card polls, because the lists read the whole inventory. @param {View} view */
 export function productCards(view) {
@@ -46,11 +93,11 @@ function lowCard(view) {
     const inStock =
       low.length < SHOWN ? await scarcest("in_stock", signal) : [];
     const few = inStock.filter(
-      ({ available, low_stock, track_stock, components }) =>
+      ({ available, safety_stock, low_stock, track_stock, components }) =>
         (track_stock || components) &&
         low_stock === 0 &&
         available > 0 &&
-        available <= FEW_UNITS,
+        available - (safety_stock ?? 0) <= FEW_UNITS,
     );
     return { low, few };
   }
@@ -63,7 +110,8 @@ function lowCard(view) {
           sort: "available",
         });
       const items = [...low, ...few].slice(0, SHOWN);
-      return list(items.map(stockItem), "Nothing is running low");
+      // This card counts units. Plenty of them can still run out tomorrow, which the reorder list tells.
+      return list(items.map(stockItem), "No variant is down to its last units");
     },
   });
   return card({ title: "Running low", actions: all }, content);

@@ -1,8 +1,8 @@
 // The shop's own settings at `#/settings/shop`.
-import { api, can } from "../../lib/api.js";
+import { api, can, unlessMissing } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { plural } from "../../lib/format.js";
-import { field, formDialog, input } from "../../lib/forms.js";
+import { field, formDialog, input, select } from "../../lib/forms.js";
 import { loadShop, shop } from "../../lib/shop.js";
 import { button, card, region, toast } from "../../lib/ui.js";
 import {
@@ -24,8 +24,8 @@ export function shopSettings(view) {
     return control;
   }
 
-  /** @param {boolean} isFixed */
-  const generalCard = (isFixed) =>
+  /** @param {boolean} isFixed @param {string | undefined} timeZone */
+  const generalCard = (isFixed, timeZone) =>
     card(
       { title: "General" },
       h(
@@ -37,6 +37,14 @@ export function shopSettings(view) {
           shop.currency || "Not set",
           !isFixed && change("currency", setCurrency),
         ),
+        timeZone &&
+          setting(
+            "Time zone",
+            "In the reports, a day begins at midnight in this zone.",
+            timeZone,
+            can("stock:write") &&
+              change("time zone", () => setTimeZone(timeZone)),
+          ),
         setting(
           "Product pages",
           [
@@ -79,16 +87,19 @@ export function shopSettings(view) {
 
   const element = region(view, {
     async load(signal) {
-      const [products, stock] = await Promise.all([
+      const [products, stock, reports] = await Promise.all([
         api.get("/v1/products", { query: { limit: 1 }, signal }),
         can("stock:read") && api.get("/v1/stock-settings", { signal }),
+        can("stock:read")
+          ? unlessMissing(api.get("/v1/reports/settings", { signal }))
+          : undefined,
         loadShop(signal),
       ]);
       const isFixed = products.items.length > 0 || shop.markets.length > 0;
-      return { isFixed, stock };
+      return { isFixed, stock, reports };
     },
-    render: ({ isFixed, stock }) => [
-      generalCard(isFixed),
+    render: ({ isFixed, stock, reports }) => [
+      generalCard(isFixed, reports?.time_zone),
       stock && stockCard(stock),
     ],
   });
@@ -107,6 +118,33 @@ const setting = (name, hint, value, action) =>
     h("span", {}, value),
     action,
   );
+
+/** A shop that still has the default is offered the browser's zone. @param {string} current */
+function setTimeZone(current) {
+  const own = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+  const zones = [own, current, "UTC", ...Intl.supportedValuesOf("timeZone")];
+  const labels = zones.map((zone) => [
+    zone,
+    zone === own ? `${zone} (this browser)` : zone,
+  ]);
+  return formDialog(
+    {
+      title: "Your shop’s time zone",
+      action: "Save",
+      submit: ({ time_zone }) =>
+        api.put("/v1/reports/settings", { body: { time_zone } }),
+    },
+    field(
+      "Time zone",
+      select(
+        "time_zone",
+        Object.fromEntries(labels),
+        current === "UTC" ? own : current,
+      ),
+      "Earlier sales move to their new days. In a large shop, that takes a few minutes.",
+    ),
+  );
+}
 
 const setCurrency = () =>
   formDialog(
