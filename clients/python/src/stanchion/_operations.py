@@ -934,6 +934,12 @@ class Operations(Transport):
         This uses up the link and starts a session. A link that is unknown, used or expired gets 404."""
         return cast("types.Session", self._send(Route("POST", "/v1/password", "never", "json", body=body), options))
 
+    def look_up_password_link(self, body: types.PasswordLinkInput, **options: Unpack[RequestOptions]) -> types.PasswordLinkAccount:
+        """Look up a link's account (`POST /v1/password/lookup`).
+
+        The link stays valid. One that is unknown, used or expired gets 404. The token is in the body, because URLs end up in logs."""
+        return cast("types.PasswordLinkAccount", self._send(Route("POST", "/v1/password/lookup", "never", "json", body=body), options))
+
     def list_people(self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PersonPage:
         """List people (`GET /v1/people`).
 
@@ -955,7 +961,8 @@ class Operations(Transport):
     def invite_person(self, body: types.PersonInput, **options: Unpack[RequestOptions]) -> types.PasswordLink:
         """Invite a person (`POST /v1/people`).
 
-        The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
+        The server sends no mail, so pass the link on yourself. It works once, within 24 hours. If it has expired unused, invite the
+        person again: they keep their id, and get the new name and role.
 
         To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people,
         and neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password
@@ -1150,7 +1157,7 @@ class Operations(Transport):
 
         `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove.
         Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units,
-        also requires the scope `stock:write`."""
+        also requires the scope `stock:write`. A person also needs it to turn off `track_stock`."""
         return cast(
             "types.Product",
             self._send(Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
@@ -1284,6 +1291,136 @@ class Operations(Transport):
 
         Its waiting jobs then start as fast as the workers can take them."""
         return cast("None", self._send(Route("DELETE", f"/v1/queues/{segment(queue)}/rate", "never", "json"), options))
+
+    def get_best_sellers_report(
+        self,
+        *,
+        days: int | None = None,
+        to: str | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.BestSellersReport:
+        """Report the best sellers (`GET /v1/reports/best-sellers`).
+
+        Callers without `catalog:write` get only the sales of variants that are for sale."""
+        return cast(
+            "types.BestSellersReport",
+            self._send(
+                Route("GET", "/v1/reports/best-sellers", "safe", "json", query={"days": days, "to": to, "limit": limit, "cursor": cursor}),
+                options,
+            ),
+        )
+
+    def iterate_best_sellers_report(
+        self,
+        *,
+        days: int | None = None,
+        to: str | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> Iterator[types.BestSeller]:
+        """Iterate over the items of all pages of `get_best_sellers_report`."""
+        while True:
+            page = self.get_best_sellers_report(days=days, to=to, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    def get_reorder_report(
+        self, *, days: int | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.ReorderReport:
+        """Report what to reorder (`GET /v1/reports/reorder`).
+
+        It lists the tracked variants that are not archived, and whose stock will not last at their recent rate of sales. Callers
+        without `catalog:write` get only variants that are for sale."""
+        return cast(
+            "types.ReorderReport",
+            self._send(
+                Route("GET", "/v1/reports/reorder", "safe", "json", query={"days": days, "limit": limit, "cursor": cursor}), options
+            ),
+        )
+
+    def iterate_reorder_report(
+        self, *, days: int | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.Reorder]:
+        """Iterate over the items of all pages of `get_reorder_report`."""
+        while True:
+            page = self.get_reorder_report(days=days, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    def get_sales_report(
+        self, *, days: int | None = None, to: str | None = None, product: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.SalesReport:
+        """Report the sales of each day (`GET /v1/reports/sales`).
+
+        Sold means confirmed and not canceled, without the orders of an import. Reports can still change between releases."""
+        return cast(
+            "types.SalesReport",
+            self._send(Route("GET", "/v1/reports/sales", "safe", "json", query={"days": days, "to": to, "product": product}), options),
+        )
+
+    def get_report_settings(self, **options: Unpack[RequestOptions]) -> types.ReportSettings:
+        """Get the shop's time zone (`GET /v1/reports/settings`)."""
+        return cast("types.ReportSettings", self._send(Route("GET", "/v1/reports/settings", "safe", "json"), options))
+
+    def put_report_settings(self, body: types.ReportSettings, **options: Unpack[RequestOptions]) -> types.ReportSettings:
+        """Set the shop's time zone (`PUT /v1/reports/settings`).
+
+        Earlier sales move to their new days in the background, unless the retention has deleted their orders. Until then, reports
+        have `pending_orders`."""
+        return cast("types.ReportSettings", self._send(Route("PUT", "/v1/reports/settings", "never", "json", body=body), options))
+
+    def get_stock_value_report(
+        self, *, without_cost: bool | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.StockValueReport:
+        """Report the stock's value at cost (`GET /v1/reports/stock-value`).
+
+        It also needs `catalog:write`, like every cost. Units at locations that are not sellable have no value here."""
+        return cast(
+            "types.StockValueReport",
+            self._send(
+                Route(
+                    "GET", "/v1/reports/stock-value", "safe", "json", query={"without_cost": without_cost, "limit": limit, "cursor": cursor}
+                ),
+                options,
+            ),
+        )
+
+    def iterate_stock_value_report(
+        self, *, without_cost: bool | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.StockValue]:
+        """Iterate over the items of all pages of `get_stock_value_report`."""
+        while True:
+            page = self.get_stock_value_report(without_cost=without_cost, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    def get_unsold_report(
+        self, *, days: int | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.UnsoldReport:
+        """Report what has not sold (`GET /v1/reports/unsold`).
+
+        It leaves out variants that are younger than `days`, or that were sold out in that time. Bundles and untracked variants are
+        listed while they are for sale. Callers without `catalog:write` get only variants that are for sale."""
+        return cast(
+            "types.UnsoldReport",
+            self._send(Route("GET", "/v1/reports/unsold", "safe", "json", query={"days": days, "limit": limit, "cursor": cursor}), options),
+        )
+
+    def iterate_unsold_report(
+        self, *, days: int | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.UnsoldVariant]:
+        """Iterate over the items of all pages of `get_unsold_report`."""
+        while True:
+            page = self.get_unsold_report(days=days, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
 
     def list_reservations(
         self,
@@ -1779,6 +1916,16 @@ class Operations(Transport):
         screen that refreshes itself does not prove that someone is there."""
         return cast("None", self._send(Route("POST", "/v1/session/extend", "never", "json"), options))
 
+    def list_sessions(self, **options: Unpack[RequestOptions]) -> types.SessionList:
+        """List your sessions (`GET /v1/sessions`)."""
+        return cast("types.SessionList", self._send(Route("GET", "/v1/sessions", "safe", "json"), options))
+
+    def revoke_session(self, id: str, **options: Unpack[RequestOptions]) -> None:
+        """End one of your sessions (`DELETE /v1/sessions/{id}`).
+
+        All servers reject it within a second. You must have entered your password in the last ten minutes."""
+        return cast("None", self._send(Route("DELETE", f"/v1/sessions/{segment(id)}", "never", "json"), options))
+
     def get_shop(self, **options: Unpack[RequestOptions]) -> types.Shop:
         """Get the shop's currency (`GET /v1/shop`)."""
         return cast("types.Shop", self._send(Route("GET", "/v1/shop", "safe", "json"), options))
@@ -2167,7 +2314,7 @@ class Operations(Transport):
         The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of
         the variant or of its product, and fails only if this variant has been edited since. So price updates conflict neither with
         those of other variants nor with a merchant who edits the product's text. Setting `stock` also requires the scope
-        `stock:write`."""
+        `stock:write`. A person also needs it to turn off `track_stock`."""
         return cast(
             "types.Variant",
             self._send(
@@ -3296,6 +3443,14 @@ class AsyncOperations(AsyncTransport):
         This uses up the link and starts a session. A link that is unknown, used or expired gets 404."""
         return cast("types.Session", await self._send(Route("POST", "/v1/password", "never", "json", body=body), options))
 
+    async def look_up_password_link(self, body: types.PasswordLinkInput, **options: Unpack[RequestOptions]) -> types.PasswordLinkAccount:
+        """Look up a link's account (`POST /v1/password/lookup`).
+
+        The link stays valid. One that is unknown, used or expired gets 404. The token is in the body, because URLs end up in logs."""
+        return cast(
+            "types.PasswordLinkAccount", await self._send(Route("POST", "/v1/password/lookup", "never", "json", body=body), options)
+        )
+
     async def list_people(
         self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.PersonPage:
@@ -3321,7 +3476,8 @@ class AsyncOperations(AsyncTransport):
     async def invite_person(self, body: types.PersonInput, **options: Unpack[RequestOptions]) -> types.PasswordLink:
         """Invite a person (`POST /v1/people`).
 
-        The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
+        The server sends no mail, so pass the link on yourself. It works once, within 24 hours. If it has expired unused, invite the
+        person again: they keep their id, and get the new name and role.
 
         To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people,
         and neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password
@@ -3524,7 +3680,7 @@ class AsyncOperations(AsyncTransport):
 
         `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove.
         Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units,
-        also requires the scope `stock:write`."""
+        also requires the scope `stock:write`. A person also needs it to turn off `track_stock`."""
         return cast(
             "types.Product",
             await self._send(Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
@@ -3663,6 +3819,144 @@ class AsyncOperations(AsyncTransport):
 
         Its waiting jobs then start as fast as the workers can take them."""
         return cast("None", await self._send(Route("DELETE", f"/v1/queues/{segment(queue)}/rate", "never", "json"), options))
+
+    async def get_best_sellers_report(
+        self,
+        *,
+        days: int | None = None,
+        to: str | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.BestSellersReport:
+        """Report the best sellers (`GET /v1/reports/best-sellers`).
+
+        Callers without `catalog:write` get only the sales of variants that are for sale."""
+        return cast(
+            "types.BestSellersReport",
+            await self._send(
+                Route("GET", "/v1/reports/best-sellers", "safe", "json", query={"days": days, "to": to, "limit": limit, "cursor": cursor}),
+                options,
+            ),
+        )
+
+    async def iterate_best_sellers_report(
+        self,
+        *,
+        days: int | None = None,
+        to: str | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> AsyncIterator[types.BestSeller]:
+        """Iterate over the items of all pages of `get_best_sellers_report`."""
+        while True:
+            page = await self.get_best_sellers_report(days=days, to=to, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    async def get_reorder_report(
+        self, *, days: int | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.ReorderReport:
+        """Report what to reorder (`GET /v1/reports/reorder`).
+
+        It lists the tracked variants that are not archived, and whose stock will not last at their recent rate of sales. Callers
+        without `catalog:write` get only variants that are for sale."""
+        return cast(
+            "types.ReorderReport",
+            await self._send(
+                Route("GET", "/v1/reports/reorder", "safe", "json", query={"days": days, "limit": limit, "cursor": cursor}), options
+            ),
+        )
+
+    async def iterate_reorder_report(
+        self, *, days: int | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.Reorder]:
+        """Iterate over the items of all pages of `get_reorder_report`."""
+        while True:
+            page = await self.get_reorder_report(days=days, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    async def get_sales_report(
+        self, *, days: int | None = None, to: str | None = None, product: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.SalesReport:
+        """Report the sales of each day (`GET /v1/reports/sales`).
+
+        Sold means confirmed and not canceled, without the orders of an import. Reports can still change between releases."""
+        return cast(
+            "types.SalesReport",
+            await self._send(
+                Route("GET", "/v1/reports/sales", "safe", "json", query={"days": days, "to": to, "product": product}), options
+            ),
+        )
+
+    async def get_report_settings(self, **options: Unpack[RequestOptions]) -> types.ReportSettings:
+        """Get the shop's time zone (`GET /v1/reports/settings`)."""
+        return cast("types.ReportSettings", await self._send(Route("GET", "/v1/reports/settings", "safe", "json"), options))
+
+    async def put_report_settings(self, body: types.ReportSettings, **options: Unpack[RequestOptions]) -> types.ReportSettings:
+        """Set the shop's time zone (`PUT /v1/reports/settings`).
+
+        Earlier sales move to their new days in the background, unless the retention has deleted their orders. Until then, reports
+        have `pending_orders`."""
+        return cast("types.ReportSettings", await self._send(Route("PUT", "/v1/reports/settings", "never", "json", body=body), options))
+
+    async def get_stock_value_report(
+        self, *, without_cost: bool | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.StockValueReport:
+        """Report the stock's value at cost (`GET /v1/reports/stock-value`).
+
+        It also needs `catalog:write`, like every cost. Units at locations that are not sellable have no value here."""
+        return cast(
+            "types.StockValueReport",
+            await self._send(
+                Route(
+                    "GET", "/v1/reports/stock-value", "safe", "json", query={"without_cost": without_cost, "limit": limit, "cursor": cursor}
+                ),
+                options,
+            ),
+        )
+
+    async def iterate_stock_value_report(
+        self, *, without_cost: bool | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.StockValue]:
+        """Iterate over the items of all pages of `get_stock_value_report`."""
+        while True:
+            page = await self.get_stock_value_report(without_cost=without_cost, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    async def get_unsold_report(
+        self, *, days: int | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.UnsoldReport:
+        """Report what has not sold (`GET /v1/reports/unsold`).
+
+        It leaves out variants that are younger than `days`, or that were sold out in that time. Bundles and untracked variants are
+        listed while they are for sale. Callers without `catalog:write` get only variants that are for sale."""
+        return cast(
+            "types.UnsoldReport",
+            await self._send(
+                Route("GET", "/v1/reports/unsold", "safe", "json", query={"days": days, "limit": limit, "cursor": cursor}), options
+            ),
+        )
+
+    async def iterate_unsold_report(
+        self, *, days: int | None = None, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.UnsoldVariant]:
+        """Iterate over the items of all pages of `get_unsold_report`."""
+        while True:
+            page = await self.get_unsold_report(days=days, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
 
     async def list_reservations(
         self,
@@ -4165,6 +4459,16 @@ class AsyncOperations(AsyncTransport):
         screen that refreshes itself does not prove that someone is there."""
         return cast("None", await self._send(Route("POST", "/v1/session/extend", "never", "json"), options))
 
+    async def list_sessions(self, **options: Unpack[RequestOptions]) -> types.SessionList:
+        """List your sessions (`GET /v1/sessions`)."""
+        return cast("types.SessionList", await self._send(Route("GET", "/v1/sessions", "safe", "json"), options))
+
+    async def revoke_session(self, id: str, **options: Unpack[RequestOptions]) -> None:
+        """End one of your sessions (`DELETE /v1/sessions/{id}`).
+
+        All servers reject it within a second. You must have entered your password in the last ten minutes."""
+        return cast("None", await self._send(Route("DELETE", f"/v1/sessions/{segment(id)}", "never", "json"), options))
+
     async def get_shop(self, **options: Unpack[RequestOptions]) -> types.Shop:
         """Get the shop's currency (`GET /v1/shop`)."""
         return cast("types.Shop", await self._send(Route("GET", "/v1/shop", "safe", "json"), options))
@@ -4562,7 +4866,7 @@ class AsyncOperations(AsyncTransport):
         The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of
         the variant or of its product, and fails only if this variant has been edited since. So price updates conflict neither with
         those of other variants nor with a merchant who edits the product's text. Setting `stock` also requires the scope
-        `stock:write`."""
+        `stock:write`. A person also needs it to turn off `track_stock`."""
         return cast(
             "types.Variant",
             await self._send(

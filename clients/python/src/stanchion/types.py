@@ -250,6 +250,29 @@ are ordered from worst to best.
 """
 
 
+class BestSeller(TypedDict):
+    """
+    The sales of a product, with all its variants.
+    """
+
+    product_id: str
+    """
+    Id of the product.
+    """
+    name: str
+    """
+    Name of the product.
+    """
+    sold: int
+    """
+    Units that were sold. Those in a bundle count only for the bundle.
+    """
+    returned: int
+    """
+    Units that were returned.
+    """
+
+
 BulkOperationType: TypeAlias = Literal[
     "set_price",
     "add_to_price",
@@ -724,6 +747,25 @@ class CurrentKey(TypedDict):
     limits: NotRequired[list[str] | None]
     """
     Rate limits to which the key is restricted; `null` for all limits.
+    """
+
+
+class DailySales(TypedDict):
+    """
+    The sales of one day.
+    """
+
+    date: str
+    """
+    The day, in the shop's time zone.
+    """
+    sold: int
+    """
+    Units that were confirmed on this day, without those that have been canceled since. A bundle is one unit.
+    """
+    returned: int
+    """
+    Units whose return was recorded on this day, whether or not they were restocked.
     """
 
 
@@ -2076,6 +2118,28 @@ class PasswordInput(TypedDict):
     """
 
 
+class PasswordLinkAccount(TypedDict):
+    """
+    The account whose password a link can set.
+    """
+
+    email: str
+    """
+    Email address with which the person signs in.
+    """
+
+
+class PasswordLinkInput(TypedDict):
+    """
+    A link that sets a password.
+    """
+
+    token: str
+    """
+    The link's token.
+    """
+
+
 class PersonCreation(TypedDict):
     """
     Something that a person has set up.
@@ -2095,10 +2159,10 @@ class PersonCreation(TypedDict):
     """
 
 
-PersonRole: TypeAlias = Literal["owner", "editor", "warehouse"]
+PersonRole: TypeAlias = Literal["owner", "manager", "editor", "warehouse", "viewer"]
 """
-A person's role. An `owner` has all scopes, an `editor` has `catalog:write` and `stock:read`, and `warehouse` has `catalog:read` and
-`stock:write`.
+A person's role. An `owner` has all scopes. A `manager` has `catalog:write` and `stock:write`, an `editor` has `catalog:write` and
+`stock:read`, `warehouse` has `catalog:read` and `stock:write`, and a `viewer` has `catalog:read` and `stock:read`.
 """
 
 
@@ -2614,6 +2678,71 @@ Binary content of a rendition.
 """
 
 
+class ReportBasis(TypedDict):
+    """
+    The state of the totals from which a report was made.
+    """
+
+    time_zone: str
+    """
+    The IANA time zone in which the days begin.
+    """
+    pending_orders: int
+    """
+    At least this many orders have changes that the report lacks. That takes about a second, or minutes in a large shop after an
+    upgrade or a change of the time zone.
+    """
+
+
+class ReportPage(ReportBasis):
+    """
+    The fields that every report with pages has beside its items.
+    """
+
+    total: int
+    """
+    Number of items on all pages.
+    """
+    next_cursor: str | None
+    """
+    Value of `cursor` for the next page; `null` on the last page.
+    """
+
+
+class ReportSettings(TypedDict):
+    """
+    Settings of the reports.
+    """
+
+    time_zone: str
+    """
+    The IANA time zone in which the shop's days begin. It is `UTC` at first.
+    """
+
+
+class ReportedVariant(TypedDict):
+    """
+    The variant that an item of a report is about.
+    """
+
+    sku: str
+    """
+    The SKU.
+    """
+    product_id: str
+    """
+    Id of the product.
+    """
+    name: str
+    """
+    Name of the product.
+    """
+    variant: str
+    """
+    The values of the variant's options; empty if it has none.
+    """
+
+
 class RequestCount(TypedDict):
     """
     The requests of a group that have a property. The counts are estimates if traces were sampled.
@@ -2684,7 +2813,7 @@ class ReservationMovement(TypedDict):
     """
     author_name: NotRequired[str | None]
     """
-    Name of the person or program that caused it; `null` for reserving, amending, confirming and expiry.
+    Name of its author; `null` for reserving, amending, confirming and expiry.
     """
     at: str
     """
@@ -2835,6 +2964,25 @@ class SalePatch(TypedDict):
     """
 
 
+class SalesReport(ReportBasis):
+    """
+    Units sold and returned.
+    """
+
+    sold: int
+    """
+    Units sold on all these days.
+    """
+    returned: int
+    """
+    Units returned on all these days.
+    """
+    items: list[DailySales]
+    """
+    Every day, the earliest first.
+    """
+
+
 Scope: TypeAlias = Literal[
     "catalog:read",
     "catalog:write",
@@ -2929,6 +3077,37 @@ class SessionInput(TypedDict):
     new_password: NotRequired[str]
     """
     Changes the password, and ends the person's other sessions. Their API keys can no longer manage people or keys.
+    """
+
+
+class SessionSummary(TypedDict):
+    """
+    One of your sessions.
+    """
+
+    id: str
+    """
+    Id with which you can end it. It is not the one for the `Authorization` header.
+    """
+    current: bool
+    """
+    Whether it has sent this request.
+    """
+    address: NotRequired[str | None]
+    """
+    IP address from which you signed in; `null` if that was on a server of release 0.2.
+    """
+    user_agent: NotRequired[str | None]
+    """
+    First 256 characters of the `User-Agent` with which you signed in, if it is known.
+    """
+    created_at: str
+    """
+    Time at which you signed in.
+    """
+    expires_at: str
+    """
+    Time at which it ends unless it is extended.
     """
 
 
@@ -3139,6 +3318,63 @@ class StockSettings(TypedDict):
     applying: NotRequired[bool]
     """
     Whether some SKUs may still have the previous values. It is ignored in requests.
+    """
+
+
+class StockTotals(TypedDict):
+    """
+    What the whole stock has cost.
+    """
+
+    value: int
+    """
+    The sum of all values, in minor units.
+    """
+    units: int
+    """
+    Units on hand, with or without a cost.
+    """
+    units_without_cost: int
+    """
+    Units that `value` leaves out, because their variant has no cost.
+    """
+    skus_without_cost: int
+    """
+    Number of these variants.
+    """
+
+
+class StockValue(ReportedVariant):
+    """
+    What the units of a variant have cost.
+    """
+
+    on_hand: int
+    """
+    Units on the shelves of sellable locations, including those that are sold and not shipped.
+    """
+    cost: int | None
+    """
+    The variant's present `cost`, in minor units; `null` if it has none.
+    """
+    value: int | None
+    """
+    `on_hand` times `cost`.
+    """
+
+
+class StockValueReport(StockTotals, ReportPage):
+    """
+    The value of the stock at cost.
+    """
+
+    currency: str | None
+    """
+    ISO 4217 code of the shop's currency; `null` until it has one.
+    """
+    items: list[StockValue]
+    """
+    Tracked variants with units on hand, the highest value first, and then those without a cost.
     """
 
 
@@ -3393,6 +3629,21 @@ class UnmatchedFilter(TypedDict):
     value: str
     """
     Its value as it was sent.
+    """
+
+
+class UnsoldVariant(ReportedVariant):
+    """
+    A variant that has not sold.
+    """
+
+    on_hand: int | None
+    """
+    Units on the shelves of sellable locations; `null` for a bundle, and if the stock is not tracked.
+    """
+    last_sold_on: str | None
+    """
+    The day of its last sale, alone or in a bundle; `null` if none is known.
     """
 
 
@@ -4090,6 +4341,17 @@ class BadLine(TypedDict):
     reason: ImportReason
     """
     Reason.
+    """
+
+
+class BestSellersReport(ReportPage):
+    """
+    The products that have sold most.
+    """
+
+    items: list[BestSeller]
+    """
+    Products by their sold units, the most first.
     """
 
 
@@ -5483,6 +5745,56 @@ class Quota(TypedDict):
     """
 
 
+class Reorder(ReportedVariant):
+    """
+    A variant that will run out.
+    """
+
+    quantity: int
+    """
+    Units to order: `daily_rate` times the days to cover, rounded up, plus `safety_stock`, minus `available` and `preorder_allotment`.
+    """
+    days_left: float
+    """
+    `available` divided by `daily_rate`; 0 if nothing is available.
+    """
+    daily_rate: float
+    """
+    `sold` divided by `days_on_sale`.
+    """
+    sold: int
+    """
+    Units that were sold in `days_on_sale`, alone or in bundles, while the stock was tracked.
+    """
+    days_on_sale: float
+    """
+    The time in which the variant was not sold out, at least 1. It covers about the last 28 such days, however long ago they were.
+    """
+    available: int
+    """
+    Units that are on hand and not promised; negative with backorders.
+    """
+    safety_stock: int
+    """
+    The safety stock.
+    """
+    preorder_allotment: int
+    """
+    The backorder limit of a preorder, which stands for units that are already on their way; otherwise 0.
+    """
+
+
+class ReorderReport(ReportPage):
+    """
+    What to reorder.
+    """
+
+    items: list[Reorder]
+    """
+    Variants with a quantity to order, the fewest days left first.
+    """
+
+
 class Reservation(TypedDict):
     """
     A reservation of units.
@@ -5648,6 +5960,17 @@ class Session(TypedDict):
     Send it as `Authorization: Session ID`, together with the cookie. Neither works alone.
     """
     person: Person
+
+
+class SessionList(TypedDict):
+    """
+    Your sessions.
+    """
+
+    items: list[SessionSummary]
+    """
+    At most ten sessions, newest first.
+    """
 
 
 class ShopFileReport(TypedDict):
@@ -6056,6 +6379,17 @@ class UniqueInput(TypedDict):
     scope: NotRequired[UniqueScope]
     """
     States in which the job prevents duplicates; default `unfinished`.
+    """
+
+
+class UnsoldReport(ReportPage):
+    """
+    The variants that have not sold.
+    """
+
+    items: list[UnsoldVariant]
+    """
+    Variants by their units on hand, the most first.
     """
 
 

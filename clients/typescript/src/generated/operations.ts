@@ -918,6 +918,15 @@ export class Operations extends Transport {
   }
 
   /**
+   * Look up a link's account (`POST /v1/password/lookup`).
+   *
+   * The link stays valid. One that is unknown, used or expired gets 404. The token is in the body, because URLs end up in logs.
+   */
+  lookUpPasswordLink(body: schema.PasswordLinkInput, options?: RequestOptions): Promise<schema.PasswordLinkAccount> {
+    return this.send({ method: "POST", path: `/v1/password/lookup`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
    * List people (`GET /v1/people`).
    *
    * Invited and removed people are included.
@@ -934,7 +943,8 @@ export class Operations extends Transport {
   /**
    * Invite a person (`POST /v1/people`).
    *
-   * The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
+   * The server sends no mail, so pass the link on yourself. It works once, within 24 hours. If it has expired unused, invite the
+   * person again: they keep their id, and get the new name and role.
    *
    * To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
    * neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password in the
@@ -1079,7 +1089,7 @@ export class Operations extends Transport {
    *
    * `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove.
    * Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units, also
-   * requires the scope `stock:write`.
+   * requires the scope `stock:write`. A person also needs it to turn off `track_stock`.
    */
   updateProduct(product: string, body: schema.ProductPatch, options: RequestOptions & Conditional): Promise<schema.Product> {
     return this.send(
@@ -1205,6 +1215,105 @@ export class Operations extends Transport {
    */
   deleteQueueRate(queue: string, options?: RequestOptions): Promise<void> {
     return this.send({ method: "DELETE", path: `/v1/queues/${segment(queue)}/rate`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
+   * Report the best sellers (`GET /v1/reports/best-sellers`).
+   *
+   * Callers without `catalog:write` get only the sales of variants that are for sale.
+   */
+  getBestSellersReport(options?: RequestOptions & Query<"get_best_sellers_report">): Promise<schema.BestSellersReport> {
+    return this.send(
+      { method: "GET", path: `/v1/reports/best-sellers`, retry: "safe", returns: "json", options: ["days", "to", "limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link getBestSellersReport}. */
+  iterateBestSellersReport(options?: RequestOptions & Query<"get_best_sellers_report">): AsyncGenerator<schema.BestSeller, void> {
+    return paginate((next) => this.getBestSellersReport({ ...options, ...next }));
+  }
+
+  /**
+   * Report what to reorder (`GET /v1/reports/reorder`).
+   *
+   * It lists the tracked variants that are not archived, and whose stock will not last at their recent rate of sales. Callers without
+   * `catalog:write` get only variants that are for sale.
+   */
+  getReorderReport(options?: RequestOptions & Query<"get_reorder_report">): Promise<schema.ReorderReport> {
+    return this.send(
+      { method: "GET", path: `/v1/reports/reorder`, retry: "safe", returns: "json", options: ["days", "limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link getReorderReport}. */
+  iterateReorderReport(options?: RequestOptions & Query<"get_reorder_report">): AsyncGenerator<schema.Reorder, void> {
+    return paginate((next) => this.getReorderReport({ ...options, ...next }));
+  }
+
+  /**
+   * Report the sales of each day (`GET /v1/reports/sales`).
+   *
+   * Sold means confirmed and not canceled, without the orders of an import. Reports can still change between releases.
+   */
+  getSalesReport(options?: RequestOptions & Query<"get_sales_report">): Promise<schema.SalesReport> {
+    return this.send(
+      { method: "GET", path: `/v1/reports/sales`, retry: "safe", returns: "json", options: ["days", "to", "product"] },
+      options,
+    );
+  }
+
+  /**
+   * Get the shop's time zone (`GET /v1/reports/settings`).
+   */
+  getReportSettings(options?: RequestOptions): Promise<schema.ReportSettings> {
+    return this.send({ method: "GET", path: `/v1/reports/settings`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Set the shop's time zone (`PUT /v1/reports/settings`).
+   *
+   * Earlier sales move to their new days in the background, unless the retention has deleted their orders. Until then, reports have
+   * `pending_orders`.
+   */
+  putReportSettings(body: schema.ReportSettings, options?: RequestOptions): Promise<schema.ReportSettings> {
+    return this.send({ method: "PUT", path: `/v1/reports/settings`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * Report the stock's value at cost (`GET /v1/reports/stock-value`).
+   *
+   * It also needs `catalog:write`, like every cost. Units at locations that are not sellable have no value here.
+   */
+  getStockValueReport(options?: RequestOptions & Query<"get_stock_value_report">): Promise<schema.StockValueReport> {
+    return this.send(
+      { method: "GET", path: `/v1/reports/stock-value`, retry: "safe", returns: "json", options: ["without_cost", "limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link getStockValueReport}. */
+  iterateStockValueReport(options?: RequestOptions & Query<"get_stock_value_report">): AsyncGenerator<schema.StockValue, void> {
+    return paginate((next) => this.getStockValueReport({ ...options, ...next }));
+  }
+
+  /**
+   * Report what has not sold (`GET /v1/reports/unsold`).
+   *
+   * It leaves out variants that are younger than `days`, or that were sold out in that time. Bundles and untracked variants are listed
+   * while they are for sale. Callers without `catalog:write` get only variants that are for sale.
+   */
+  getUnsoldReport(options?: RequestOptions & Query<"get_unsold_report">): Promise<schema.UnsoldReport> {
+    return this.send(
+      { method: "GET", path: `/v1/reports/unsold`, retry: "safe", returns: "json", options: ["days", "limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link getUnsoldReport}. */
+  iterateUnsoldReport(options?: RequestOptions & Query<"get_unsold_report">): AsyncGenerator<schema.UnsoldVariant, void> {
+    return paginate((next) => this.getUnsoldReport({ ...options, ...next }));
   }
 
   /**
@@ -1555,6 +1664,22 @@ export class Operations extends Transport {
   }
 
   /**
+   * List your sessions (`GET /v1/sessions`).
+   */
+  listSessions(options?: RequestOptions): Promise<schema.SessionList> {
+    return this.send({ method: "GET", path: `/v1/sessions`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * End one of your sessions (`DELETE /v1/sessions/{id}`).
+   *
+   * All servers reject it within a second. You must have entered your password in the last ten minutes.
+   */
+  revokeSession(id: string, options?: RequestOptions): Promise<void> {
+    return this.send({ method: "DELETE", path: `/v1/sessions/${segment(id)}`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
    * Get the shop's currency (`GET /v1/shop`).
    */
   getShop(options?: RequestOptions): Promise<schema.Shop> {
@@ -1827,7 +1952,8 @@ export class Operations extends Transport {
    *
    * The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of the
    * variant or of its product, and fails only if this variant has been edited since. So price updates conflict neither with those of
-   * other variants nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`.
+   * other variants nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`. A person
+   * also needs it to turn off `track_stock`.
    */
   updateVariant(
     id: string,

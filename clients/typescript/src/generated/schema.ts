@@ -1311,6 +1311,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/password/lookup": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Look up a link's account
+         * @description The link stays valid. One that is unknown, used or expired gets 404. The token is in the body, because URLs end up in logs.
+         */
+        post: operations["look_up_password_link"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/people": {
         parameters: {
             query?: never;
@@ -1326,7 +1346,8 @@ export interface paths {
         put?: never;
         /**
          * Invite a person
-         * @description The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
+         * @description The server sends no mail, so pass the link on yourself. It works once, within 24 hours. If it has expired unused, invite the person
+         *     again: they keep their id, and get the new name and role.
          *
          *     To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
          *     neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password in the last ten
@@ -1464,7 +1485,7 @@ export interface paths {
          *
          *     `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove. Removing
          *     a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units, also
-         *     requires the scope `stock:write`.
+         *     requires the scope `stock:write`. A person also needs it to turn off `track_stock`.
          */
         patch: operations["update_product"];
         trace?: never;
@@ -1620,6 +1641,130 @@ export interface paths {
          * @description Its waiting jobs then start as fast as the workers can take them.
          */
         delete: operations["delete_queue_rate"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/reports/best-sellers": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Report the best sellers
+         * @description Callers without `catalog:write` get only the sales of variants that are for sale.
+         */
+        get: operations["get_best_sellers_report"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/reports/reorder": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Report what to reorder
+         * @description It lists the tracked variants that are not archived, and whose stock will not last at their recent rate of sales. Callers without
+         *     `catalog:write` get only variants that are for sale.
+         */
+        get: operations["get_reorder_report"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/reports/sales": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Report the sales of each day
+         * @description Sold means confirmed and not canceled, without the orders of an import. Reports can still change between releases.
+         */
+        get: operations["get_sales_report"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/reports/settings": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the shop's time zone */
+        get: operations["get_report_settings"];
+        /**
+         * Set the shop's time zone
+         * @description Earlier sales move to their new days in the background, unless the retention has deleted their orders. Until then, reports have
+         *     `pending_orders`.
+         */
+        put: operations["put_report_settings"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/reports/stock-value": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Report the stock's value at cost
+         * @description It also needs `catalog:write`, like every cost. Units at locations that are not sellable have no value here.
+         */
+        get: operations["get_stock_value_report"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/reports/unsold": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Report what has not sold
+         * @description It leaves out variants that are younger than `days`, or that were sold out in that time. Bundles and untracked variants are listed while
+         *     they are for sale. Callers without `catalog:write` get only variants that are for sale.
+         */
+        get: operations["get_unsold_report"];
+        put?: never;
+        post?: never;
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -1989,6 +2134,43 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/sessions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List your sessions */
+        get: operations["list_sessions"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sessions/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /**
+         * End one of your sessions
+         * @description All servers reject it within a second. You must have entered your password in the last ten minutes.
+         */
+        delete: operations["revoke_session"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/shop": {
         parameters: {
             query?: never;
@@ -2316,7 +2498,8 @@ export interface paths {
          * Update a variant
          * @description The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of the variant
          *     or of its product, and fails only if this variant has been edited since. So price updates conflict neither with those of other variants
-         *     nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`.
+         *     nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`. A person also needs it to turn
+         *     off `track_stock`.
          */
         patch: operations["update_variant"];
         trace?: never;
@@ -2903,6 +3086,31 @@ export interface components {
             line: number;
             /** @description Reason. */
             reason: components["schemas"]["ImportReason"];
+        };
+        /** @description The sales of a product, with all its variants. */
+        BestSeller: {
+            /**
+             * Format: uuid
+             * @description Id of the product.
+             */
+            product_id: string;
+            /** @description Name of the product. */
+            name: string;
+            /**
+             * Format: int64
+             * @description Units that were sold. Those in a bundle count only for the bundle.
+             */
+            sold: number;
+            /**
+             * Format: int64
+             * @description Units that were returned.
+             */
+            returned: number;
+        };
+        /** @description The products that have sold most. */
+        BestSellersReport: components["schemas"]["ReportPage"] & {
+            /** @description Products by their sold units, the most first. */
+            items: components["schemas"]["BestSeller"][];
         };
         /** @description An operation on each product, or on all its variants. It must have only the fields of its `type`. */
         BulkOperation: {
@@ -3579,6 +3787,25 @@ export interface components {
              *     ]
              */
             limits?: string[] | null;
+        };
+        /** @description The sales of one day. */
+        DailySales: {
+            /**
+             * Format: date
+             * @description The day, in the shop's time zone.
+             * @example 2027-01-31
+             */
+            date: string;
+            /**
+             * Format: int64
+             * @description Units that were confirmed on this day, without those that have been canceled since. A bundle is one unit.
+             */
+            sold: number;
+            /**
+             * Format: int64
+             * @description Units whose return was recorded on this day, whether or not they were restocked.
+             */
+            returned: number;
         };
         /** @description A request to a webhook. */
         DeliveryAttempt: {
@@ -5571,6 +5798,16 @@ export interface components {
              */
             expires_at: string;
         };
+        /** @description The account whose password a link can set. */
+        PasswordLinkAccount: {
+            /** @description Email address with which the person signs in. */
+            email: string;
+        };
+        /** @description A link that sets a password. */
+        PasswordLinkInput: {
+            /** @description The link's token. */
+            token: string;
+        };
         /** @description A staff account. */
         Person: {
             /**
@@ -5648,11 +5885,11 @@ export interface components {
             role?: components["schemas"]["PersonRole"];
         };
         /**
-         * @description A person's role. An `owner` has all scopes, an `editor` has `catalog:write` and `stock:read`, and `warehouse` has `catalog:read` and
-         *     `stock:write`.
+         * @description A person's role. An `owner` has all scopes. A `manager` has `catalog:write` and `stock:write`, an `editor` has `catalog:write` and
+         *     `stock:read`, `warehouse` has `catalog:read` and `stock:write`, and a `viewer` has `catalog:read` and `stock:read`.
          * @enum {string}
          */
-        PersonRole: "owner" | "editor" | "warehouse";
+        PersonRole: "owner" | "manager" | "editor" | "warehouse" | "viewer";
         /** @description Limits and retries of a job. */
         Policy: {
             /**
@@ -6427,6 +6664,103 @@ export interface components {
          * @description Binary content of a rendition.
          */
         RenditionFile: string;
+        /** @description A variant that will run out. */
+        Reorder: components["schemas"]["ReportedVariant"] & {
+            /**
+             * Format: int64
+             * @description Units to order: `daily_rate` times the days to cover, rounded up, plus `safety_stock`, minus `available` and `preorder_allotment`.
+             */
+            quantity: number;
+            /**
+             * Format: double
+             * @description `available` divided by `daily_rate`; 0 if nothing is available.
+             */
+            days_left: number;
+            /**
+             * Format: double
+             * @description `sold` divided by `days_on_sale`.
+             */
+            daily_rate: number;
+            /**
+             * Format: int64
+             * @description Units that were sold in `days_on_sale`, alone or in bundles, while the stock was tracked.
+             */
+            sold: number;
+            /**
+             * Format: double
+             * @description The time in which the variant was not sold out, at least 1. It covers about the last 28 such days, however long ago they were.
+             */
+            days_on_sale: number;
+            /**
+             * Format: int64
+             * @description Units that are on hand and not promised; negative with backorders.
+             */
+            available: number;
+            /**
+             * Format: int64
+             * @description The safety stock.
+             */
+            safety_stock: number;
+            /**
+             * Format: int64
+             * @description The backorder limit of a preorder, which stands for units that are already on their way; otherwise 0.
+             */
+            preorder_allotment: number;
+        };
+        /** @description What to reorder. */
+        ReorderReport: components["schemas"]["ReportPage"] & {
+            /** @description Variants with a quantity to order, the fewest days left first. */
+            items: components["schemas"]["Reorder"][];
+        };
+        /** @description The state of the totals from which a report was made. */
+        ReportBasis: {
+            /**
+             * @description The IANA time zone in which the days begin.
+             * @example Europe/Berlin
+             */
+            time_zone: string;
+            /**
+             * Format: int64
+             * @description At least this many orders have changes that the report lacks. That takes about a second, or minutes in a large shop after an
+             *     upgrade or a change of the time zone.
+             */
+            pending_orders: number;
+        };
+        /** @description The fields that every report with pages has beside its items. */
+        ReportPage: components["schemas"]["ReportBasis"] & {
+            /**
+             * Format: int64
+             * @description Number of items on all pages.
+             */
+            total: number;
+            /** @description Value of `cursor` for the next page; `null` on the last page. */
+            next_cursor: string | null;
+        };
+        /** @description Settings of the reports. */
+        ReportSettings: {
+            /**
+             * @description The IANA time zone in which the shop's days begin. It is `UTC` at first.
+             * @example Europe/Berlin
+             */
+            time_zone: string;
+        };
+        /** @description The variant that an item of a report is about. */
+        ReportedVariant: {
+            /** @description The SKU. */
+            sku: string;
+            /**
+             * Format: uuid
+             * @description Id of the product.
+             */
+            product_id: string;
+            /** @description Name of the product. */
+            name: string;
+            /**
+             * @description The values of the variant's options; empty if it has none.
+             * @example Gray / M
+             */
+            variant: string;
+        };
         /** @description The requests of a group that have a property. The counts are estimates if traces were sampled. */
         RequestCount: {
             /**
@@ -6528,7 +6862,7 @@ export interface components {
              * @description The number of units. It is negative if a shipment was taken back, or if units were `amended` or `reallocated` away.
              */
             quantity: number;
-            /** @description Name of the person or program that caused it; `null` for reserving, amending, confirming and expiry. */
+            /** @description Name of its author; `null` for reserving, amending, confirming and expiry. */
             author_name?: string | null;
             /**
              * Format: date-time
@@ -6711,6 +7045,21 @@ export interface components {
              */
             ends_at?: string | null;
         };
+        /** @description Units sold and returned. */
+        SalesReport: components["schemas"]["ReportBasis"] & {
+            /**
+             * Format: int64
+             * @description Units sold on all these days.
+             */
+            sold: number;
+            /**
+             * Format: int64
+             * @description Units returned on all these days.
+             */
+            returned: number;
+            /** @description Every day, the earliest first. */
+            items: components["schemas"]["DailySales"][];
+        };
         /** @description Recurring job. */
         Schedule: {
             name: string;
@@ -6824,6 +7173,35 @@ export interface components {
             password: string;
             /** @description Changes the password, and ends the person's other sessions. Their API keys can no longer manage people or keys. */
             new_password?: string;
+        };
+        /** @description Your sessions. */
+        SessionList: {
+            /** @description At most ten sessions, newest first. */
+            items: components["schemas"]["SessionSummary"][];
+        };
+        /** @description One of your sessions. */
+        SessionSummary: {
+            /**
+             * Format: uuid
+             * @description Id with which you can end it. It is not the one for the `Authorization` header.
+             */
+            id: string;
+            /** @description Whether it has sent this request. */
+            current: boolean;
+            /** @description IP address from which you signed in; `null` if that was on a server of release 0.2. */
+            address?: string | null;
+            /** @description First 256 characters of the `User-Agent` with which you signed in, if it is known. */
+            user_agent?: string | null;
+            /**
+             * Format: date-time
+             * @description Time at which you signed in.
+             */
+            created_at: string;
+            /**
+             * Format: date-time
+             * @description Time at which it ends unless it is extended.
+             */
+            expires_at: string;
         };
         /** @description The shop. */
         Shop: {
@@ -7181,6 +7559,57 @@ export interface components {
             /** @description Whether some SKUs may still have the previous values. It is ignored in requests. */
             applying?: boolean;
         };
+        /** @description What the whole stock has cost. */
+        StockTotals: {
+            /**
+             * Format: int64
+             * @description The sum of all values, in minor units.
+             */
+            value: number;
+            /**
+             * Format: int64
+             * @description Units on hand, with or without a cost.
+             */
+            units: number;
+            /**
+             * Format: int64
+             * @description Units that `value` leaves out, because their variant has no cost.
+             */
+            units_without_cost: number;
+            /**
+             * Format: int64
+             * @description Number of these variants.
+             */
+            skus_without_cost: number;
+        };
+        /** @description What the units of a variant have cost. */
+        StockValue: components["schemas"]["ReportedVariant"] & {
+            /**
+             * Format: int64
+             * @description Units on the shelves of sellable locations, including those that are sold and not shipped.
+             */
+            on_hand: number;
+            /**
+             * Format: int64
+             * @description The variant's present `cost`, in minor units; `null` if it has none.
+             */
+            cost: number | null;
+            /**
+             * Format: int64
+             * @description `on_hand` times `cost`.
+             */
+            value: number | null;
+        };
+        /** @description The value of the stock at cost. */
+        StockValueReport: components["schemas"]["StockTotals"] & components["schemas"]["ReportPage"] & {
+            /**
+             * @description ISO 4217 code of the shop's currency; `null` until it has one.
+             * @example EUR
+             */
+            currency: string | null;
+            /** @description Tracked variants with units on hand, the highest value first, and then those without a cost. */
+            items: components["schemas"]["StockValue"][];
+        };
         /** @description A webhook that was created or updated. */
         StoredWebhook: {
             webhook: components["schemas"]["Webhook"];
@@ -7482,6 +7911,24 @@ export interface components {
             name: string;
             /** @description Its value as it was sent. */
             value: string;
+        };
+        /** @description The variants that have not sold. */
+        UnsoldReport: components["schemas"]["ReportPage"] & {
+            /** @description Variants by their units on hand, the most first. */
+            items: components["schemas"]["UnsoldVariant"][];
+        };
+        /** @description A variant that has not sold. */
+        UnsoldVariant: components["schemas"]["ReportedVariant"] & {
+            /**
+             * Format: int64
+             * @description Units on the shelves of sellable locations; `null` for a bundle, and if the stock is not tracked.
+             */
+            on_hand: number | null;
+            /**
+             * Format: date
+             * @description The day of its last sale, alone or in a bundle; `null` if none is known.
+             */
+            last_sold_on: string | null;
         };
         /** @description Keys that stay valid after a revocation. */
         ValidDescendants: {
@@ -8405,6 +8852,8 @@ export type Allocation = components['schemas']['Allocation'];
 export type Attributes = components['schemas']['Attributes'];
 export type Availability = components['schemas']['Availability'];
 export type BadLine = components['schemas']['BadLine'];
+export type BestSeller = components['schemas']['BestSeller'];
+export type BestSellersReport = components['schemas']['BestSellersReport'];
 export type BulkOperation = components['schemas']['BulkOperation'];
 export type BulkOperationType = components['schemas']['BulkOperationType'];
 export type BurnRate = components['schemas']['BurnRate'];
@@ -8452,6 +8901,7 @@ export type CountSummary = components['schemas']['CountSummary'];
 export type CountWarning = components['schemas']['CountWarning'];
 export type CreatedKey = components['schemas']['CreatedKey'];
 export type CurrentKey = components['schemas']['CurrentKey'];
+export type DailySales = components['schemas']['DailySales'];
 export type DeliveryAttempt = components['schemas']['DeliveryAttempt'];
 export type DeliveryAttemptList = components['schemas']['DeliveryAttemptList'];
 export type DependencyState = components['schemas']['DependencyState'];
@@ -8586,6 +9036,8 @@ export type PageVariant = components['schemas']['PageVariant'];
 export type PartialPriorPrice = components['schemas']['PartialPriorPrice'];
 export type PasswordInput = components['schemas']['PasswordInput'];
 export type PasswordLink = components['schemas']['PasswordLink'];
+export type PasswordLinkAccount = components['schemas']['PasswordLinkAccount'];
+export type PasswordLinkInput = components['schemas']['PasswordLinkInput'];
 export type Person = components['schemas']['Person'];
 export type PersonCreation = components['schemas']['PersonCreation'];
 export type PersonDetails = components['schemas']['PersonDetails'];
@@ -8635,6 +9087,12 @@ export type RelatedProducts = components['schemas']['RelatedProducts'];
 export type ReleaseInput = components['schemas']['ReleaseInput'];
 export type Rendition = components['schemas']['Rendition'];
 export type RenditionFile = components['schemas']['RenditionFile'];
+export type Reorder = components['schemas']['Reorder'];
+export type ReorderReport = components['schemas']['ReorderReport'];
+export type ReportBasis = components['schemas']['ReportBasis'];
+export type ReportPage = components['schemas']['ReportPage'];
+export type ReportSettings = components['schemas']['ReportSettings'];
+export type ReportedVariant = components['schemas']['ReportedVariant'];
 export type RequestCount = components['schemas']['RequestCount'];
 export type Reservation = components['schemas']['Reservation'];
 export type ReservationInput = components['schemas']['ReservationInput'];
@@ -8653,6 +9111,7 @@ export type RunbookResult = components['schemas']['RunbookResult'];
 export type RunbookStep = components['schemas']['RunbookStep'];
 export type Sale = components['schemas']['Sale'];
 export type SalePatch = components['schemas']['SalePatch'];
+export type SalesReport = components['schemas']['SalesReport'];
 export type Schedule = components['schemas']['Schedule'];
 export type ScheduleDefinition = components['schemas']['ScheduleDefinition'];
 export type ScheduleList = components['schemas']['ScheduleList'];
@@ -8664,6 +9123,8 @@ export type SearchPage = components['schemas']['SearchPage'];
 export type SearchedCategory = components['schemas']['SearchedCategory'];
 export type Session = components['schemas']['Session'];
 export type SessionInput = components['schemas']['SessionInput'];
+export type SessionList = components['schemas']['SessionList'];
+export type SessionSummary = components['schemas']['SessionSummary'];
 export type Shop = components['schemas']['Shop'];
 export type ShopFileColumn = components['schemas']['ShopFileColumn'];
 export type ShopFileFormat = components['schemas']['ShopFileFormat'];
@@ -8681,6 +9142,9 @@ export type Stock = components['schemas']['Stock'];
 export type StockPage = components['schemas']['StockPage'];
 export type StockPatch = components['schemas']['StockPatch'];
 export type StockSettings = components['schemas']['StockSettings'];
+export type StockTotals = components['schemas']['StockTotals'];
+export type StockValue = components['schemas']['StockValue'];
+export type StockValueReport = components['schemas']['StockValueReport'];
 export type StoredWebhook = components['schemas']['StoredWebhook'];
 export type Suggestion = components['schemas']['Suggestion'];
 export type SuggestionKind = components['schemas']['SuggestionKind'];
@@ -8708,6 +9172,8 @@ export type UnfulfillmentInputLines = components['schemas']['UnfulfillmentInputL
 export type UniqueInput = components['schemas']['UniqueInput'];
 export type UniqueScope = components['schemas']['UniqueScope'];
 export type UnmatchedFilter = components['schemas']['UnmatchedFilter'];
+export type UnsoldReport = components['schemas']['UnsoldReport'];
+export type UnsoldVariant = components['schemas']['UnsoldVariant'];
 export type ValidDescendants = components['schemas']['ValidDescendants'];
 export type Variant = components['schemas']['Variant'];
 export type VariantCount = components['schemas']['VariantCount'];
@@ -17627,6 +18093,138 @@ export interface operations {
             };
         };
     };
+    look_up_password_link: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PasswordLinkInput"];
+            };
+        };
+        responses: {
+            /** @description The account */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PasswordLinkAccount"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     list_people: {
         parameters: {
             query?: {
@@ -20124,6 +20722,734 @@ export interface operations {
             };
             /** @description Not found (`not-found`) */
             404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_best_sellers_report: {
+        parameters: {
+            query?: {
+                /** @description Number of days; default 30 */
+                days?: number;
+                /** @description The last day; default today */
+                to?: string;
+                /** @description Maximum number of items; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results, or CSV */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BestSellersReport"];
+                    "text/csv": components["schemas"]["JsonLines"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_reorder_report: {
+        parameters: {
+            query?: {
+                /** @description Number of days for which the stock should last, including the time until the delivery; default 30 */
+                days?: number;
+                /** @description Maximum number of items; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results, or CSV */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReorderReport"];
+                    "text/csv": components["schemas"]["JsonLines"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_sales_report: {
+        parameters: {
+            query?: {
+                /** @description Number of days; default 30 */
+                days?: number;
+                /** @description The last day; default today */
+                to?: string;
+                /** @description Id of a product; default the whole shop */
+                product?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The report */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SalesReport"];
+                    "text/csv": components["schemas"]["JsonLines"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_report_settings: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The settings */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReportSettings"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    put_report_settings: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReportSettings"];
+            };
+        };
+        responses: {
+            /** @description The new settings */
+            200: {
+                headers: {
+                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
+                    "Ignored-Fields"?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReportSettings"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_stock_value_report: {
+        parameters: {
+            query?: {
+                /** @description Whether to list only variants without a cost. The sums stay those of the whole stock */
+                without_cost?: boolean;
+                /** @description Maximum number of items; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results, or CSV */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StockValueReport"];
+                    "text/csv": components["schemas"]["JsonLines"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_unsold_report: {
+        parameters: {
+            query?: {
+                /** @description Number of whole days without a sale; default 90 */
+                days?: number;
+                /** @description Maximum number of items; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results, or CSV */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["UnsoldReport"];
+                    "text/csv": components["schemas"]["JsonLines"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -22981,6 +24307,209 @@ export interface operations {
                 };
             };
             /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_sessions: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Your sessions */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SessionList"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    revoke_session: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Id from the list of your sessions */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Ended */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
