@@ -65,6 +65,12 @@ async function orders(user) {
   await capture(user.page, "console-orders.png", { width: 1360, height: 880 });
 }
 
+async function reorder(user) {
+  await user.open("reports/reorder");
+  await user.page.locator("tbody tr").first().waitFor();
+  await capture(user.page, "console-reorder.png", { width: 1360, height: 800 });
+}
+
 async function product(user) {
   const { page } = user;
   await user.open("catalog/new");
@@ -146,7 +152,15 @@ async function translations(user) {
 }
 
 /** The market and the language come last, because they add controls to the other screens. */
-const SCENES = { tour, catalog, orders, product, market, translations };
+const SCENES = {
+  tour,
+  catalog,
+  orders,
+  reorder,
+  product,
+  market,
+  translations,
+};
 
 async function takeAll(user) {
   const names = process.argv.slice(3);
