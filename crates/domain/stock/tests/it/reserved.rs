@@ -7,8 +7,8 @@ use crate::databases::{self, receive, reserve};
 
 const FILL_SQLITE: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 10100)
-INSERT INTO stanchion_stock_reservations
-SELECT randomblob(16), 'held', '[{\"sku\": \"NEW\", \"quantity\": 1}]', 0, 4000000000000000 + n, NULL, 1, NULL, NULL, NULL, NULL, 0, NULL FROM numbers";
+INSERT INTO stanchion_stock_reservations (id, state, lines, created_at_us, expires_at_us)
+SELECT randomblob(16), 'held', '[{\"sku\": \"NEW\", \"quantity\": 1}]', 0, 4000000000000000 + n FROM numbers";
 const FILL_POSTGRES: &str = "
 INSERT INTO stanchion_stock.reservations
 SELECT gen_random_uuid(), 'held', '[{\"sku\": \"NEW\", \"quantity\": 1}]', now(), now() + n * interval '1 day', NULL
