@@ -20,7 +20,7 @@ use crate::name_set::NameSet;
 use crate::scope::Scope;
 use cache::Cache;
 
-/// Schema of the API keys and of people. It needs the schema of `stanchion-store`.
+/// Schema of the API keys, people and the audit log. It needs the schema of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "web",
     sqlite: &[
@@ -49,6 +49,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "session_origins",
             sql: include_str!("../migrations/sqlite/0005_session_origins.sql"),
         },
+        Migration {
+            version: 6,
+            name: "audit_log",
+            sql: include_str!("../migrations/sqlite/0006_audit_log.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -75,6 +80,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 5,
             name: "session_origins",
             sql: include_str!("../migrations/postgres/0005_session_origins.sql"),
+        },
+        Migration {
+            version: 6,
+            name: "audit_log",
+            sql: include_str!("../migrations/postgres/0006_audit_log.sql"),
         },
     ],
 };
