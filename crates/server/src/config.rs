@@ -30,6 +30,8 @@ use stanchion_ops::{Directory, IncidentSection};
 use stanchion_shop::{
     CacheSection, CatalogSection, MediaSection, SearchSection, ShopSettings, StockSection,
 };
+use stanchion_web::auth::oidc::OidcConfig;
+use stanchion_web::people::SignInMethods;
 use stanchion_web::{AuthConfig, GuardSection, HostConfig, HttpConfig};
 
 pub use database::{DatabaseSection, PoolerWord};
@@ -49,6 +51,8 @@ pub struct Config {
     pub database: DatabaseSection,
     /// Authentication.
     pub auth: AuthConfig,
+    /// The identity provider for staff.
+    pub oidc: OidcConfig,
     /// Rate limits.
     pub limiter: LimiterSection,
     /// Load shedding and mitigations.
@@ -102,6 +106,13 @@ impl Config {
         }
     }
 
+    pub(crate) fn sign_in_methods(&self) -> SignInMethods {
+        SignInMethods {
+            passwords: self.auth.passwords,
+            issuer: self.oidc.issuer.clone(),
+        }
+    }
+
     pub(crate) fn shop(&self) -> ShopSettings {
         ShopSettings {
             catalog: self.catalog.clone(),
@@ -150,6 +161,7 @@ pub fn keys() -> impl Iterator<Item = &'static Key> {
         HttpConfig::KEYS,
         DatabaseSection::KEYS,
         AuthConfig::KEYS,
+        OidcConfig::KEYS,
         LimiterSection::KEYS,
         GuardSection::KEYS,
         IncidentSection::KEYS,

@@ -23,6 +23,7 @@ use stanchion_shop::{Shop, ShopSettings};
 use stanchion_store::{Migration, Migrations};
 use stanchion_storefront::Storefront;
 use stanchion_web::auth::Authenticator;
+use stanchion_web::auth::oidc::Provider;
 use stanchion_web::keys::Keys;
 use stanchion_web::{AdoptContext, Api, Draining, Host, MiddlewareConfig, Module, Routers};
 use tokio::sync::watch;
@@ -175,6 +176,9 @@ impl Modules {
             metrics: startup.metrics,
             tap: startup.tap,
             limiter: limits.registry.limiter().clone(),
+            sign_in_methods: config.sign_in_methods(),
+            provider: Provider::new(&config.oidc, host.clock.clone())
+                .context("cannot use `oidc.issuer`")?,
             draining: startup.draining,
             drill: startup.drill,
             directories: config.directories(),

@@ -6,6 +6,7 @@ mod bearer;
 mod guesses;
 mod jwk_set;
 mod jwks;
+pub mod oidc;
 mod token;
 
 use std::net::IpAddr;

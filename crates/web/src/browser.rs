@@ -32,6 +32,11 @@ impl SecretCookie {
         name: "stanchion-device",
         max_age: Some(Duration::days(365)),
     };
+    /// Ties a sign-in at the identity provider to the browser that has begun it. It grants no access.
+    pub const OIDC: Self = Self {
+        name: "stanchion-oidc",
+        max_age: Some(Duration::minutes(15)),
+    };
 
     /// Reads the cookie from a request.
     pub fn read(self, request: &HeaderMap) -> Option<Secret> {
@@ -97,10 +102,11 @@ fn is_plain_loopback(request: &HeaderMap) -> bool {
     let Some(origin) = origin else {
         return false;
     };
-    let host = origin.host().unwrap_or_default().trim_matches(['[', ']']);
-    let is_loopback = host == "localhost"
-        || host
-            .parse::<IpAddr>()
-            .is_ok_and(|address| address.is_loopback());
-    is_loopback && origin.scheme_str() == Some("http")
+    origin.host().is_some_and(is_loopback) && origin.scheme_str() == Some("http")
+}
+
+/// Whether the host of a URL is this machine.
+pub(crate) fn is_loopback(host: &str) -> bool {
+    let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
+    host == "localhost" || address.is_ok_and(|address| address.is_loopback())
 }

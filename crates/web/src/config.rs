@@ -147,6 +147,9 @@ section! {
     [auth] AuthConfig {
         /// Whether active products and categories can be read without a credential.
         anonymous_read: bool = true, Boolean;
+        /// Whether people can sign in with a password. Without passwords, they need the provider in `[oidc]`, or a link from
+        /// `stanchion people sign-in-link`.
+        passwords: bool = true, Boolean;
         /// File or URL of the JSON Web Key Set that verifies tokens. If unset, all tokens are rejected.
         jwks: Option<ServerUrl> = None, PathOrUrl;
         /// Required `iss` claim of a token.

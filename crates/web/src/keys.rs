@@ -54,6 +54,16 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "audit_log",
             sql: include_str!("../migrations/sqlite/0006_audit_log.sql"),
         },
+        Migration {
+            version: 7,
+            name: "provider_accounts",
+            sql: include_str!("../migrations/sqlite/0007_provider_accounts.sql"),
+        },
+        Migration {
+            version: 8,
+            name: "people_by_account",
+            sql: include_str!("../migrations/sqlite/0008_people_by_account.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -85,6 +95,16 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 6,
             name: "audit_log",
             sql: include_str!("../migrations/postgres/0006_audit_log.sql"),
+        },
+        Migration {
+            version: 7,
+            name: "provider_accounts",
+            sql: include_str!("../migrations/postgres/0007_provider_accounts.sql"),
+        },
+        Migration {
+            version: 8,
+            name: "people_by_account",
+            sql: include_str!("../migrations/postgres/0008_people_by_account.sql"),
         },
     ],
 };

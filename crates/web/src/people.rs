@@ -11,6 +11,7 @@
 //! The demo prints a temporary API key, which must not lead to lasting access. So a link that is created with it is temporary too, and so
 //! are the password, the sessions and the API keys that follow from that link.
 
+mod accounts;
 mod model;
 mod rows;
 
@@ -20,23 +21,30 @@ use stanchion_kernel::{Ids, Uuid};
 use stanchion_store::query::Query;
 use stanchion_store::{Store, StoreError, Tx};
 
+use crate::audit::{self, Action, Actor, Entry};
 use crate::caller::{Caller, Identity};
 use crate::keys::{CreateKeyError, CreatedKey, Keys, NewKey};
 use crate::secret::Secret;
 
 pub use crate::role::Role;
+pub use accounts::Assertion;
 pub use model::{
-    Browser, ListedSession, NewPerson, PasswordLink, PeopleError, Person, Session, normalize_email,
+    Account, Browser, ListedSession, NewPerson, PasswordLink, PeopleError, Person, Session,
+    SignInMethods, normalize_email,
 };
 
 /// Lifetime of a link, which an owner has to pass on by hand.
 const LINK_LIFETIME: Duration = Duration::from_hours(24);
+/// Lifetime of a sign-in link, which is opened by whoever has printed it.
+const SIGN_IN_LINK_LIFETIME: Duration = Duration::from_mins(15);
 /// Time after which a session ends unless it is extended.
 const IDLE_TIMEOUT: Duration = Duration::from_hours(2);
 /// Time after which a session ends in any case.
-const SESSION_LIFETIME: Duration = Duration::from_hours(12);
-/// Time after entering a password in which a session can change people, create API keys and end other sessions.
-const RECENT_PASSWORD: Duration = Duration::from_mins(10);
+pub(crate) const SESSION_LIFETIME: Duration = Duration::from_hours(12);
+/// The same for a group's member, whose removal from the group we notice only at their next sign-in.
+const GROUP_SESSION_LIFETIME: Duration = Duration::from_hours(1);
+/// Time after authenticating in which a session can change people, create API keys and end other sessions.
+const RECENT_SIGN_IN: Duration = Duration::from_mins(10);
 /// Number of sessions that a person can have. Expired ones count too, so the table needs no cleanup.
 const MAX_SESSIONS: u32 = 10;
 
@@ -48,16 +56,23 @@ pub struct People {
     store: Store,
     ids: Ids,
     keys: Keys,
+    methods: SignInMethods,
 }
 
 impl People {
     /// Opens the people in `store`. Their sessions are verified by `keys`.
-    pub fn new(store: &Store, ids: Ids, keys: Keys) -> Self {
+    pub fn new(store: &Store, ids: Ids, keys: Keys, methods: SignInMethods) -> Self {
         Self {
             store: store.clone(),
             ids,
             keys,
+            methods,
         }
+    }
+
+    /// Returns the ways in which people can sign in.
+    pub fn methods(&self) -> &SignInMethods {
+        &self.methods
     }
 
     /// Lists up to `limit` people, newest first, before the id `before`. Removed people are included.
@@ -83,7 +98,7 @@ impl People {
 
     /// Finds the person whose password a link can set.
     pub async fn find_by_link(&self, token: &Secret) -> Result<Person, PeopleError> {
-        let find = rows::by_link(self.keys.hash(&token.0));
+        let find = rows::by_link(self.keys.hash(&token.0), false);
         let mut found = self.read(find).await?;
         found.pop().ok_or(PeopleError::InvalidLink)
     }
@@ -100,13 +115,18 @@ impl People {
         require_role(by, new.role)?;
         let mut tx = self.begin_as(by).await?;
         let find = rows::by_email(new.email.clone());
-        let Some(mut person) = find.run_in(&mut tx, rows::person).await?.pop() else {
+        let Some(mut person) = rows::find_one(&mut tx, find).await? else {
             let person = rows::insert(&mut tx, self.ids.next(), new, by.map(Caller::key)).await?;
             let person = person.ok_or(PeopleError::EmailTaken)?;
-            return self.commit_link(tx, person, by).await;
+            return self
+                .commit_link(tx, person, Action::PersonInvited, by)
+                .await;
         };
         // An invitation must never take away a way to sign in.
-        if person.has_password() || rows::has_unexpired_link(&mut tx, person.id).await? {
+        if person.has_password()
+            || person.account.is_some()
+            || rows::has_unexpired_link(&mut tx, person.id).await?
+        {
             return Err(PeopleError::EmailTaken);
         }
         self.check_changeable(&person, by)?;
@@ -116,10 +136,11 @@ impl People {
         }
         person.name = new.name;
         rows::record_reset(&mut tx, person.id, by.map(Caller::key)).await?;
-        self.commit_link(tx, person, by).await
+        self.commit_link(tx, person, Action::PersonInvited, by)
+            .await
     }
 
-    /// Ends a person's password and sessions, which may have been stolen, and returns the link that sets a new password.
+    /// Ends a person's credentials and sessions, which may have been stolen, and returns the link with which they choose new ones.
     pub async fn create_link(
         &self,
         id: Uuid,
@@ -128,10 +149,29 @@ impl People {
         let (mut tx, person) = self.begin_change(id, by).await?;
         // The command line can always print another link, so it locks no one out.
         if by.is_some() {
-            require_other_owner(&mut tx, &person).await?;
+            self.require_other_owner(&mut tx, &person).await?;
         }
         rows::record_reset(&mut tx, id, by.map(Caller::key)).await?;
-        self.commit_link(tx, person, by).await
+        self.commit_link(tx, person, Action::PersonLinkCreated, by)
+            .await
+    }
+
+    /// Returns a link that starts a session without a password or the identity provider. It replaces the person's unused link, and ends
+    /// nothing else. Only the command line may call this, because the link bypasses the provider's second factor.
+    pub async fn create_sign_in_link(&self, id: Uuid) -> Result<PasswordLink, PeopleError> {
+        let (mut tx, person) = self.begin_change(id, None).await?;
+        let token = Secret(self.keys.new_secret(false));
+        let hash = self.keys.hash(&token.0);
+        rows::delete_link(&mut tx, id).await?;
+        let expires_at =
+            rows::insert_link(&mut tx, id, hash, None, true, SIGN_IN_LINK_LIFETIME).await?;
+        let created = entry(None, Action::PersonLinkCreated, &person).detail("signs_in", true);
+        self.commit(tx, [created], &[]).await?;
+        Ok(PasswordLink {
+            person,
+            token,
+            expires_at,
+        })
     }
 
     /// Changes a person's name or role. A new role ends their sessions and links, and orphans their API keys.
@@ -143,31 +183,50 @@ impl People {
         by: Option<&Caller>,
     ) -> Result<Person, PeopleError> {
         let (mut tx, mut person) = self.begin_change(id, by).await?;
-        if let Some(name) = name {
+        let mut previous_name = None;
+        if let Some(name) = name
+            && person.name != name
+        {
             model::check(&name, &person.email)?;
-            person.name = name;
+            previous_name = Some(std::mem::replace(&mut person.name, name));
         }
+        let mut previous_role = None;
         let mut ended = Vec::new();
         if let Some(role) = role
             && person.role != role.as_str()
         {
+            if person.group.is_some() {
+                return Err(PeopleError::ManagedByGroup);
+            }
             require_role(by, role)?;
-            require_other_owner(&mut tx, &person).await?;
+            self.require_other_owner(&mut tx, &person).await?;
             ended = rows::end_access(&mut tx, id).await?;
             rows::set_role(&mut tx, id, role, by.map(Caller::key)).await?;
+            previous_role = Some(std::mem::replace(
+                &mut person.role,
+                role.as_str().to_owned(),
+            ));
         }
         rows::update(&mut tx, &person).await?;
-        self.keys.commit_revocation(tx, &ended).await?;
+        let updated = (previous_name.is_some() || previous_role.is_some()).then(|| {
+            entry(by, Action::PersonUpdated, &person)
+                .detail("role", person.role.as_str())
+                .detail("previous_role", previous_role)
+                .detail("previous_name", previous_name)
+        });
+        self.commit(tx, updated, &ended).await?;
         self.get(id).await
     }
 
     /// Removes a person, and ends their sessions and links. Their API keys are orphaned, but stay valid.
     pub async fn remove(&self, id: Uuid, by: Option<&Caller>) -> Result<(), PeopleError> {
         let (mut tx, person) = self.begin_change(id, by).await?;
-        require_other_owner(&mut tx, &person).await?;
+        self.require_other_owner(&mut tx, &person).await?;
         rows::remove(&mut tx, id).await?;
         let ended = rows::end_access(&mut tx, id).await?;
-        Ok(self.keys.commit_revocation(tx, &ended).await?)
+        let removed =
+            entry(by, Action::PersonRemoved, &person).detail("role", person.role.as_str());
+        Ok(self.commit(tx, [removed], &ended).await?)
     }
 
     /// Creates an API key for a caller who may manage keys. It is temporary if the caller's credentials are.
@@ -181,7 +240,7 @@ impl People {
         })
     }
 
-    /// Checks that a caller may revoke API keys. That is urgent and grants nothing, so it needs neither the lock nor a recent password.
+    /// Checks that a caller may revoke API keys. That is urgent and grants nothing, so it needs neither the lock nor a recent sign-in.
     pub async fn check_revoker(&self, by: &Caller) -> Result<(), PeopleError> {
         if let Identity::Key(id) = by.identity
             && !rows::if_orphaned(id)
@@ -192,6 +251,11 @@ impl People {
             return Err(PeopleError::OrphanedKey);
         }
         Ok(())
+    }
+
+    /// Checks that the caller's session is recent enough to change who has access.
+    pub async fn check_recent(&self, by: &Caller) -> Result<(), PeopleError> {
+        Ok(self.begin_as(Some(by)).await?.rollback().await?)
     }
 
     /// Starts a session for a person whose password the caller has verified. A `new_hash` replaces that password.
@@ -205,43 +269,45 @@ impl People {
         browser: &Browser,
     ) -> Result<Session, PeopleError> {
         let mut tx = rows::lock(&self.store).await?;
-        let mut found = rows::by_id(verified.id)
-            .run_in(&mut tx, rows::person)
-            .await?;
-        let person = found
-            .pop()
+        let person = rows::find_one(&mut tx, rows::by_id(verified.id))
+            .await?
             .filter(|person| {
                 person.has_password() && person.password_hash == verified.password_hash
             })
             .ok_or(PeopleError::Unauthenticated)?;
-        self.commit_session(tx, person, new_hash, browser).await
-    }
-
-    /// Uses up a link to set a password, and starts a session.
-    pub async fn use_link(
-        &self,
-        token: &Secret,
-        new_hash: String,
-        browser: &Browser,
-    ) -> Result<Session, PeopleError> {
-        let mut tx = rows::lock(&self.store).await?;
-        let find = rows::by_link(self.keys.hash(&token.0));
-        let mut found = find.run_in(&mut tx, rows::person).await?;
-        let person = found.pop().ok_or(PeopleError::InvalidLink)?;
-        self.commit_session(tx, person, Some(new_hash), browser)
+        self.commit_session(tx, person, Proof::Password, new_hash, browser)
             .await
     }
 
-    /// Restarts the idle timeout of a session that has not expired.
+    /// Uses up a link, and starts a session. Only a sign-in link works without a new password.
+    pub async fn use_link(
+        &self,
+        token: &Secret,
+        new_hash: Option<String>,
+        browser: &Browser,
+    ) -> Result<Session, PeopleError> {
+        let mut tx = rows::lock(&self.store).await?;
+        let find = rows::by_link(self.keys.hash(&token.0), new_hash.is_none());
+        let person = rows::find_one(&mut tx, find)
+            .await?
+            .ok_or(PeopleError::InvalidLink)?;
+        if new_hash.is_some() && person.group.is_some() {
+            return Err(PeopleError::ManagedByGroup);
+        }
+        rows::delete_link(&mut tx, person.id).await?;
+        self.commit_session(tx, person, Proof::Link, new_hash, browser)
+            .await
+    }
+
+    /// Restarts the idle timeout of a session that has not expired, unless it is that of a group's member.
     pub async fn extend_session(&self, id: Uuid) -> Result<(), StoreError> {
         rows::extend_session(&self.store, id, IDLE_TIMEOUT, SESSION_LIFETIME).await
     }
 
-    /// Ends a session.
-    pub async fn sign_out(&self, session: Uuid) -> Result<(), StoreError> {
-        let mut tx = self.store.begin().await?;
-        rows::delete_session(&mut tx, session).await?;
-        self.keys.commit_revocation(tx, &[session]).await
+    /// Ends the session with which the caller has signed in.
+    pub async fn sign_out(&self, session: Uuid, by: &Caller) -> Result<(), StoreError> {
+        let tx = self.store.begin().await?;
+        self.commit_end(tx, session, by).await
     }
 
     /// Lists the sessions of the person who has the session `current`, newest first.
@@ -251,7 +317,7 @@ impl People {
             .await
     }
 
-    /// Ends one of the caller's own sessions. That needs a recent password, or a thief could keep signing the person out.
+    /// Ends one of the caller's own sessions. That needs a recent sign-in, or a thief could keep signing the person out.
     pub async fn end_session(&self, public_id: Uuid, by: &Caller) -> Result<(), PeopleError> {
         let current = by.session().ok_or(PeopleError::UnknownSession)?;
         let mut tx = self.begin_as(Some(by)).await?;
@@ -262,8 +328,30 @@ impl People {
             .into_iter()
             .find(|id| model::public_id(*id) == public_id)
             .ok_or(PeopleError::UnknownSession)?;
+        Ok(self.commit_end(tx, session, by).await?)
+    }
+
+    async fn commit_end(&self, mut tx: Tx, session: Uuid, by: &Caller) -> Result<(), StoreError> {
         rows::delete_session(&mut tx, session).await?;
-        Ok(self.keys.commit_revocation(tx, &[session]).await?)
+        let mut ended =
+            Entry::new(by, Action::SessionEnded).detail("current", by.session() == Some(session));
+        if let Identity::Person(id) = by.identity {
+            ended = ended.target(id, by.name());
+        }
+        self.commit(tx, [ended], &[session]).await
+    }
+
+    /// Commits a change with its entries in the audit log, and tells all servers which sessions it has ended.
+    async fn commit(
+        &self,
+        mut tx: Tx,
+        entries: impl IntoIterator<Item = Entry>,
+        ended: &[Uuid],
+    ) -> Result<(), StoreError> {
+        for entry in entries {
+            audit::record(&mut tx, entry).await?;
+        }
+        self.keys.commit_revocation(tx, ended).await
     }
 
     /// Reads people, without the temporary passwords of other processes.
@@ -295,8 +383,7 @@ impl People {
             return Err(PeopleError::Unauthenticated);
         }
         if credential.session_of.is_some() {
-            // Every session begins with a password, so its age is that of the password's last proof.
-            if !rows::is_recent_session(&mut tx, id, RECENT_PASSWORD).await? {
+            if !rows::is_recent_session(&mut tx, id, RECENT_SIGN_IN).await? {
                 return Err(PeopleError::ReauthenticationRequired);
             }
         } else if rows::exists(&mut tx, rows::if_orphaned(id)).await? {
@@ -312,9 +399,8 @@ impl People {
         by: Option<&Caller>,
     ) -> Result<(Tx, Person), PeopleError> {
         let mut tx = self.begin_as(by).await?;
-        let mut found = rows::by_id(id).run_in(&mut tx, rows::person).await?;
-        let person = found
-            .pop()
+        let person = rows::find_one(&mut tx, rows::by_id(id))
+            .await?
             .filter(|person| person.removed_at.is_none())
             .ok_or(PeopleError::NotFound)?;
         self.check_changeable(&person, by)?;
@@ -334,11 +420,12 @@ impl People {
         &self,
         mut tx: Tx,
         mut person: Person,
+        action: Action,
         by: Option<&Caller>,
     ) -> Result<PasswordLink, PeopleError> {
         let is_temporary = self.is_temporary(by);
         person.process_tag = is_temporary.then(|| self.keys.process_tag.to_vec());
-        person.password_hash = None;
+        person.forget_credentials();
         rows::update(&mut tx, &person).await?;
         let ended = rows::end_access(&mut tx, person.id).await?;
         let creator = by.and_then(|caller| match caller.identity {
@@ -348,8 +435,9 @@ impl People {
         let token = Secret(self.keys.new_secret(is_temporary));
         let hash = self.keys.hash(&token.0);
         let expires_at =
-            rows::insert_link(&mut tx, person.id, hash, creator, LINK_LIFETIME).await?;
-        self.keys.commit_revocation(tx, &ended).await?;
+            rows::insert_link(&mut tx, person.id, hash, creator, false, LINK_LIFETIME).await?;
+        let created = entry(by, action, &person).detail("role", person.role.as_str());
+        self.commit(tx, [created], &ended).await?;
         Ok(PasswordLink {
             person,
             token,
@@ -361,31 +449,104 @@ impl People {
         &self,
         mut tx: Tx,
         mut person: Person,
+        proof: Proof,
         new_hash: Option<String>,
         browser: &Browser,
     ) -> Result<Session, PeopleError> {
-        // The browser overwrites its cookie, so only someone who has copied the old one could still use that session.
-        let mut ended = match &browser.replaced {
-            Some(cookie) => {
-                rows::delete_session_by_hash(&mut tx, self.keys.hash(&cookie.0)).await?
-            }
-            None => Vec::new(),
-        };
+        let mut entries = Vec::new();
+        let mut ended = Vec::new();
         if new_hash.is_some() {
+            let changed = entry(
+                person.as_actor(browser),
+                Action::PersonPasswordChanged,
+                &person,
+            );
+            let account = person.account.as_ref();
+            entries.push(changed.detail(
+                "unlinked_subject",
+                account.map(|account| account.subject.as_str()),
+            ));
+            person.forget_credentials();
             person.password_hash = new_hash;
             rows::update(&mut tx, &person).await?;
-            ended.extend(rows::end_access(&mut tx, person.id).await?);
-        } else {
-            ended.extend(rows::trim_sessions(&mut tx, person.id, MAX_SESSIONS - 1).await?);
+            ended = rows::end_access(&mut tx, person.id).await?;
         }
+        let session = self
+            .add_session(&mut tx, person, proof, browser, &mut ended)
+            .await?;
+        entries.push(proof.entry(&session.person, browser));
+        self.commit(tx, entries, &ended).await?;
+        Ok(session)
+    }
+
+    /// Inserts a session, and adds those that make room for it to `ended`.
+    async fn add_session(
+        &self,
+        tx: &mut Tx,
+        person: Person,
+        proof: Proof,
+        browser: &Browser,
+        ended: &mut Vec<Uuid>,
+    ) -> Result<Session, StoreError> {
+        // The browser overwrites its cookie, so only someone who has copied the old one could still use that session.
+        if let Some(cookie) = &browser.replaced {
+            ended.extend(rows::delete_session_by_hash(tx, self.keys.hash(&cookie.0)).await?);
+        }
+        ended.extend(rows::trim_sessions(tx, person.id, MAX_SESSIONS - 1).await?);
         // An id from `Ids` could be guessed from the time, and from other ids of this server.
         let id = Uuid::from_bytes(self.store.entropy().bytes());
         let secret = Secret(self.keys.new_secret(person.process_tag.is_some()));
         let hash = self.keys.hash(&secret.0);
-        rows::insert_session(&mut tx, id, person.id, hash, browser, IDLE_TIMEOUT).await?;
-        self.keys.commit_revocation(tx, &ended).await?;
+        let expires_in = if person.group.is_some() {
+            GROUP_SESSION_LIFETIME
+        } else {
+            IDLE_TIMEOUT
+        };
+        rows::insert_session(tx, id, person.id, hash, browser, expires_in, proof.age()).await?;
         Ok(Session { id, secret, person })
     }
+
+    /// Checks that the shop keeps an owner without this person.
+    async fn require_other_owner(&self, tx: &mut Tx, person: &Person) -> Result<(), PeopleError> {
+        if rows::lasting_owners(tx, &self.methods).await? == [person.id] {
+            return Err(PeopleError::LastOwner);
+        }
+        Ok(())
+    }
+}
+
+/// How a person has shown who they are.
+#[derive(Clone, Copy)]
+enum Proof {
+    Password,
+    Link,
+    Provider { age: Duration },
+}
+
+impl Proof {
+    /// Returns the time since the person has authenticated, unless they did so in this request.
+    fn age(self) -> Option<Duration> {
+        match self {
+            Self::Password | Self::Link => None,
+            Self::Provider { age } => Some(age),
+        }
+    }
+
+    fn entry(self, person: &Person, browser: &Browser) -> Entry {
+        let method = match self {
+            Self::Password => "password",
+            Self::Link => "link",
+            Self::Provider { .. } => "oidc",
+        };
+        entry(person.as_actor(browser), Action::SessionStarted, person).detail("method", method)
+    }
+}
+
+/// Creates an entry about a person. People can have the same name, so it has their address too.
+fn entry(actor: impl Into<Actor>, action: Action, person: &Person) -> Entry {
+    Entry::new(actor, action)
+        .target(person.id, &person.name)
+        .detail("email", person.email.as_str())
 }
 
 /// Checks that a caller would gain nothing from an account with this role: no scope, no queue, no rate limit and no time.
@@ -408,16 +569,4 @@ fn require_role(by: Option<&Caller>, role: Role) -> Result<(), PeopleError> {
     } else {
         Err(PeopleError::LimitedCaller)
     }
-}
-
-/// Checks that the shop keeps an owner without this person. Only owners with a lasting password count.
-async fn require_other_owner(tx: &mut Tx, person: &Person) -> Result<(), PeopleError> {
-    if person.role == Role::Owner.as_str()
-        && person.has_password()
-        && person.process_tag.is_none()
-        && !rows::has_other_owner(tx, person.id).await?
-    {
-        return Err(PeopleError::LastOwner);
-    }
-    Ok(())
 }

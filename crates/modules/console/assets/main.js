@@ -1,9 +1,5 @@
 // The frame of the console: the sidebar, signing in, and the choice of the screen for a URL.
-import {
-  extendWhileActive,
-  passwordPage,
-  signInDialog,
-} from "./lib/account.js";
+import { extendWhileActive, linkPage, signInDialog } from "./lib/account.js";
 import {
   caller,
   can,
@@ -18,6 +14,7 @@ import {
 import { fill, h, icon } from "./lib/dom.js";
 import { hasInput, mayDiscard } from "./lib/forms.js";
 import { languages, loadLanguages } from "./lib/languages.js";
+import { handBack } from "./lib/oidc.js";
 import { downloaded, href, needsReload, View } from "./lib/router.js";
 import { sessionsDialog } from "./lib/sessions.js";
 import {
@@ -156,8 +153,8 @@ const openScreens = () =>
 let visit = new AbortController();
 /** @type {View} */
 let current;
-/** @type {string | null} The token of the password link that this tab was opened with. */
-let passwordToken = null;
+/** @type {import("./lib/account.js").Link | null} The link that this tab was opened with. */
+let link = null;
 /** @type {string | undefined} The caller that the sidebar shows, as JSON. */
 let shownCaller;
 
@@ -190,15 +187,16 @@ async function show() {
   document.title = `${outlet.querySelector("h1")?.textContent} · Stanchion`;
 }
 
-const isSecretLink = () => /^#(key|token)=/.test(location.hash);
+const isSecretLink = () => /^#(key|token|sign-in)=/.test(location.hash);
 
-/** Moves the secret of a sign-in link or a password link out of the address bar and the history. */
+/** Moves the secret of a link out of the address bar and the history. */
 function takeSecretFromUrl() {
   if (!isSecretLink()) return;
   const secrets = new URLSearchParams(location.hash.slice(1));
   const key = secrets.get("key");
   if (key) useKey(key);
-  passwordToken = secrets.get("token");
+  const token = secrets.get("token") ?? secrets.get("sign-in");
+  link = token ? { token, signsIn: secrets.has("sign-in") } : null;
   history.replaceState(null, "", "#/");
 }
 
@@ -226,9 +224,9 @@ function followMovedView() {
 
 /** @param {View} view */
 async function render(view) {
-  if (passwordToken && !view.screen)
-    return passwordPage(passwordToken, () => {
-      passwordToken = null;
+  if (link && !view.screen)
+    return linkPage(link, () => {
+      link = null;
       return show();
     });
   await identify();
@@ -299,7 +297,7 @@ const showForNewCaller = () => (hasInput() ? renderSidebar(current) : show());
 
 async function signIn() {
   if (!(await askToSignIn())) return;
-  passwordToken = null;
+  link = null;
   await showForNewCaller();
 }
 
@@ -366,11 +364,15 @@ function renderSidebar(view) {
           h("span", {}, caller.name),
         ),
         me &&
-          button("Password and sessions", () => sessionsDialog(me), {
-            kind: "quiet",
-            icon: "key",
-            iconOnly: true,
-          }),
+          button(
+            "Password and sessions",
+            () => sessionsDialog(person() ?? me),
+            {
+              kind: "quiet",
+              icon: "key",
+              iconOnly: true,
+            },
+          ),
         exit,
       ]
     : button("Sign in", signIn, { kind: "primary", icon: "key" });
@@ -445,4 +447,6 @@ window.addEventListener("hashchange", async ({ oldURL }) => {
   if (!document.querySelector("dialog")) outlet.focus({ preventScroll: true });
 });
 extendWhileActive();
-show();
+// The identity provider sends its window back to the console.
+if (new URLSearchParams(location.search).has("state")) fill(outlet, handBack());
+else show();

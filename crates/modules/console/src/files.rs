@@ -26,6 +26,7 @@ const FILES: &[(&str, &str)] = embed![
     "lib/forms.js",
     "lib/languages.js",
     "lib/numbers.js",
+    "lib/oidc.js",
     "lib/parallel.js",
     "lib/router.js",
     "lib/secret.js",

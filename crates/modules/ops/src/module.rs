@@ -23,6 +23,12 @@ impl Module for Ops {
         let host = &self.host;
         let config = &self.config;
         self.auth.follow_in(&host.background);
+        if let Some(provider) = config.provider.clone() {
+            host.background
+                .run("oidc", provider, |provider| async move {
+                    provider.follow().await;
+                });
+        }
         upkeep::start_cleanup(host);
         upkeep::observe_process(host, &config.metrics, config.directories.clone());
         collector::start(self)

@@ -9,7 +9,8 @@ use stanchion_incident::ingest::Tap;
 use stanchion_limiter::Limiter;
 use stanchion_store::Migrations;
 use stanchion_web::auth::Authenticator;
-use stanchion_web::people::People;
+use stanchion_web::auth::oidc::Provider;
+use stanchion_web::people::{People, SignInMethods};
 use stanchion_web::static_file::StaticFile;
 use stanchion_web::{Draining, Host};
 use tokio::sync::watch;
@@ -49,6 +50,10 @@ pub struct OpsConfig {
     pub tap: Tap,
     /// Limiter for wrong passwords.
     pub limiter: Limiter,
+    /// The ways in which people can sign in.
+    pub sign_in_methods: SignInMethods,
+    /// The identity provider of `[oidc]`.
+    pub provider: Option<Provider>,
     /// Flag for a server that is stopping.
     pub draining: Draining,
     /// Schedule of the drill; `None` disables drills.
@@ -79,9 +84,15 @@ impl Ops {
             config.incident.window(),
             investigator,
         );
-        let people = People::new(&host.store, host.ids.clone(), auth.keys().clone());
+        let methods = config.sign_in_methods.clone();
+        let people = People::new(&host.store, host.ids.clone(), auth.keys().clone(), methods);
         Self {
-            sign_in: SignIn::new(host, people.clone(), config.limiter.clone()),
+            sign_in: SignIn::new(
+                host,
+                people.clone(),
+                config.limiter.clone(),
+                config.provider.clone(),
+            ),
             people,
             incidents,
             auth,

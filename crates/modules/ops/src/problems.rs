@@ -1,6 +1,7 @@
 //! Errors of mitigations and people as problems.
 
 use stanchion_guard::GuardError;
+use stanchion_web::auth::oidc::ProviderError;
 use stanchion_web::auth::{forbidden, invalid_credentials};
 use stanchion_web::people::PeopleError;
 use stanchion_web::{Problem, ProblemKind, problem_kinds, problem_sets};
@@ -11,8 +12,8 @@ pub struct OpsProblem;
 
 problem_kinds! {
     impl OpsProblem;
-    /// The change requires a session whose password was entered recently.
-    REAUTHENTICATION_REQUIRED = "reauthentication-required", FORBIDDEN, "Recent password required";
+    /// The change requires a session whose person has authenticated recently.
+    REAUTHENTICATION_REQUIRED = "reauthentication-required", FORBIDDEN, "Recent sign-in required";
     /// The mitigation contradicts another one, or there are too many.
     MITIGATION_CONFLICT = "mitigation-conflict", CONFLICT, "Conflicting mitigations";
     /// The change would leave the shop without an owner.
@@ -46,6 +47,16 @@ pub(crate) fn to_problem(error: GuardError) -> Problem {
     }
 }
 
+pub(crate) fn provider_problem(error: &ProviderError) -> Problem {
+    let problem = match error {
+        ProviderError::Unavailable(_) => Problem::new(ProblemKind::UNAVAILABLE),
+        ProviderError::InvalidResponse | ProviderError::StaleAuthentication => {
+            Problem::new(ProblemKind::FORBIDDEN)
+        }
+    };
+    problem.detail(error.to_string())
+}
+
 pub(crate) fn people_problem(error: PeopleError) -> Problem {
     let detail = error.to_string();
     let problem = match error {
@@ -62,9 +73,15 @@ pub(crate) fn people_problem(error: PeopleError) -> Problem {
         }
         PeopleError::LastOwner => Problem::new(OpsProblem::LAST_OWNER),
         PeopleError::MissingScope(scope) => forbidden(scope),
-        PeopleError::LimitedCaller | PeopleError::TemporaryCaller | PeopleError::OrphanedKey => {
-            Problem::new(ProblemKind::FORBIDDEN)
-        }
+        PeopleError::LimitedCaller
+        | PeopleError::TemporaryCaller
+        | PeopleError::OrphanedKey
+        | PeopleError::NoAccess
+        | PeopleError::NotLinked
+        | PeopleError::UnverifiedEmail
+        | PeopleError::OtherEmail
+        | PeopleError::AccountTaken
+        | PeopleError::ManagedByGroup => Problem::new(ProblemKind::FORBIDDEN),
         PeopleError::ReauthenticationRequired => {
             Problem::new(OpsProblem::REAUTHENTICATION_REQUIRED)
         }

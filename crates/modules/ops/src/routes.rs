@@ -8,6 +8,7 @@ mod incidents;
 mod keys;
 mod metrics;
 mod mitigations;
+mod oidc;
 mod openapi;
 mod overview;
 mod people;
@@ -76,6 +77,11 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         Route::new(routes!(session::create_session), Open, Control).kind(RouteKind::SignIn),
         Route::new(routes!(session::set_password), Open, Control).kind(RouteKind::SignIn),
         Route::new(routes!(session::look_up_password_link), Open, Control).kind(RouteKind::SignIn),
+        Route::new(routes!(session::use_sign_in_link), Open, Control).kind(RouteKind::SignIn),
+        Route::new(routes!(session::get_sign_in_methods), Open, Control),
+        Route::new(routes!(oidc::start_oidc_sign_in), Open, Control).kind(RouteKind::SignIn),
+        Route::new(routes!(oidc::create_oidc_session), Open, Control).kind(RouteKind::SignIn),
+        Route::new(routes!(oidc::link_oidc_account), AnyKey, Control),
         Route::new(routes!(session::extend_session), AnyKey, Control).volatile(),
         Route::new(routes!(session::delete_session), AnyKey, Control),
         Route::new(routes!(sessions::list_sessions), AnyKey, Control),

@@ -1,4 +1,4 @@
-//! Signing in with a password or a link.
+//! Signing in with a password, a link or the identity provider.
 //!
 //! A limit for each network does not stop a botnet from guessing one password. A limit for each account does, but lets any stranger lock
 //! the owner out. We use both, and exempt the browsers in which the person has signed in before, which OWASP calls device cookies. Those
@@ -11,13 +11,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_limiter::{Check, Initial, Limit, Limiter, OwnedCheck, Rate, Verdict};
+use stanchion_web::auth::oidc::{Provider, ProviderError};
 use stanchion_web::auth::{Caller, invalid_credentials};
-use stanchion_web::people::{Browser, People, PeopleError, Person, Session, normalize_email};
+use stanchion_web::people::{
+    Assertion, Browser, People, PeopleError, Person, Session, normalize_email,
+};
 use stanchion_web::{Host, Problem, ProblemKind, Secret};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::passwords::Hasher;
-use crate::problems::people_problem;
+use crate::problems::{people_problem, provider_problem};
 
 /// Purposes of the derived keys.
 const DEVICE_CONTEXT: &str = "stanchion 2027-01 device cookie";
@@ -30,6 +33,7 @@ const GENERATION_BYTES: usize = 16;
 pub(crate) struct SignIn {
     people: People,
     hasher: Hasher,
+    provider: Option<Provider>,
     limiter: Limiter,
     per_network: Arc<Limit>,
     per_account: Arc<Limit>,
@@ -37,6 +41,7 @@ pub(crate) struct SignIn {
     stranger_queue: Semaphore,
     device_queue: Semaphore,
     link_queue: Semaphore,
+    provider_queue: Semaphore,
     device_key: [u8; 32],
     account_key: [u8; 32],
 }
@@ -52,10 +57,24 @@ pub(crate) struct Attempt {
     pub(crate) browser: Browser,
 }
 
+/// The provider's response, as the browser has passed it on.
+pub(crate) struct Callback {
+    pub(crate) code: String,
+    pub(crate) state: String,
+    /// The cookie from the start of the sign-in.
+    pub(crate) secret: Option<Secret>,
+}
+
 impl SignIn {
-    pub(crate) fn new(host: &Host, people: People, limiter: Limiter) -> Self {
+    pub(crate) fn new(
+        host: &Host,
+        people: People,
+        limiter: Limiter,
+        provider: Option<Provider>,
+    ) -> Self {
         Self {
             people,
+            provider,
             hasher: Hasher::new(host.entropy.clone()),
             limiter,
             per_network: limit("stanchion.sign-in.network", 12, 10),
@@ -65,6 +84,7 @@ impl SignIn {
             stranger_queue: Semaphore::new(MAX_QUEUED),
             device_queue: Semaphore::new(MAX_QUEUED),
             link_queue: Semaphore::new(MAX_QUEUED),
+            provider_queue: Semaphore::new(MAX_QUEUED),
             device_key: host.store.instance().derive_key(DEVICE_CONTEXT),
             account_key: host.store.instance().derive_key(ACCOUNT_CONTEXT),
         }
@@ -76,6 +96,7 @@ impl SignIn {
         attempt: Attempt,
         caller: &Caller,
     ) -> Result<Session, Problem> {
+        self.require_passwords()?;
         let email = normalize_email(&attempt.email);
         let as_stranger = vec![
             OwnedCheck::new(&self.per_network, caller.network()),
@@ -114,6 +135,7 @@ impl SignIn {
         }
         let stored = person
             .as_ref()
+            .filter(|person| person.has_password())
             .and_then(|person| person.password_hash.as_deref());
         let is_correct = self.hasher.verify(&attempt.password, stored).await?;
         let id = person.as_ref().map(|person| person.id.to_string());
@@ -137,25 +159,102 @@ impl SignIn {
         Ok(session)
     }
 
-    /// Sets a password with a link, and starts a session.
+    /// Starts a session with a link. Only a sign-in link works without a new password.
     pub(crate) async fn with_link(
         &self,
         token: &str,
-        new_password: &str,
+        new_password: Option<&str>,
         browser: &Browser,
         caller: &Caller,
     ) -> Result<Session, Problem> {
+        if new_password.is_some() {
+            self.require_passwords()?;
+        }
         let token = decode_link(token)?;
         let _place = enter(&self.link_queue)?;
         let person = self.find_by_link(&token, caller).await?;
-        let hash = self.hasher.hash_new(new_password, &person.email).await?;
+        let hash = match new_password {
+            Some(new_password) => Some(self.hasher.hash_new(new_password, &person.email).await?),
+            None => None,
+        };
         let session = self
             .people
             .use_link(&token, hash, browser)
             .await
             .map_err(people_problem)?;
-        tracing::info!(person = %person.id, client = %caller.client, "password set with a link");
+        tracing::info!(person = %person.id, client = %caller.client, "signed in with a link");
         Ok(session)
+    }
+
+    /// Starts a session with the provider's response.
+    pub(crate) async fn with_provider(
+        &self,
+        callback: Callback,
+        invitation: Option<&Secret>,
+        browser: &Browser,
+        caller: &Caller,
+    ) -> Result<Session, Problem> {
+        let _place = enter(&self.provider_queue)?;
+        let assertion = self.verify(callback, caller).await?;
+        let subject = assertion.subject().to_owned();
+        let session = self
+            .people
+            .sign_in_with_provider(assertion, invitation, browser)
+            .await
+            .inspect_err(
+                |error| tracing::info!(subject, client = %caller.client, %error, "sign-in failed"),
+            )
+            .map_err(people_problem)?;
+        tracing::info!(person = %session.person.id, client = %caller.client, "signed in");
+        Ok(session)
+    }
+
+    /// Links the caller to the account in the provider's response.
+    pub(crate) async fn link_account(
+        &self,
+        callback: Callback,
+        caller: &Caller,
+    ) -> Result<Person, Problem> {
+        let _place = enter(&self.provider_queue)?;
+        let assertion = self.verify(callback, caller).await?;
+        self.people
+            .link_account(assertion, caller)
+            .await
+            .map_err(people_problem)
+    }
+
+    async fn verify(&self, callback: Callback, caller: &Caller) -> Result<Assertion, Problem> {
+        let provider = self.provider()?;
+        let secret = callback
+            .secret
+            .ok_or_else(|| provider_problem(&ProviderError::InvalidResponse))?;
+        // Anyone can make us ask the provider about an invented code. Only those count, so neither an outage nor a colleague without
+        // access locks out an office.
+        let bucket = format!("oidc:{}", caller.network());
+        let checks = [OwnedCheck::new(&self.per_network, bucket)];
+        self.charge(&checks).await?;
+        let verified = provider
+            .verify(&secret, &callback.code, &callback.state)
+            .await;
+        if !matches!(verified, Err(ProviderError::InvalidResponse)) {
+            self.refund(&checks).await;
+        }
+        verified.map_err(|error| provider_problem(&error))
+    }
+
+    pub(crate) fn provider(&self) -> Result<&Provider, Problem> {
+        let detail = "no identity provider is configured; see `oidc.issuer`";
+        self.provider
+            .as_ref()
+            .ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND).detail(detail))
+    }
+
+    fn require_passwords(&self) -> Result<(), Problem> {
+        if self.people.methods().passwords {
+            return Ok(());
+        }
+        let detail = "passwords are turned off; sign in with your company account";
+        Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail))
     }
 
     /// Returns the person whose password a link can set, without using it up.
@@ -240,7 +339,7 @@ impl SignIn {
     }
 }
 
-fn decode_link(token: &str) -> Result<Secret, Problem> {
+pub(crate) fn decode_link(token: &str) -> Result<Secret, Problem> {
     Secret::decode(token).ok_or_else(|| people_problem(PeopleError::InvalidLink))
 }
 

@@ -6,11 +6,11 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use stanchion_ops::Creation;
 use stanchion_store::Store;
-use stanchion_web::HttpConfig;
 use stanchion_web::keys::Keys;
 use stanchion_web::people::{NewPerson, PasswordLink, People, Person, Role};
 
 use super::{Session, key, print, print_json, table};
+use crate::config::Config;
 use crate::database;
 
 /// Invite, list and remove the people who can sign in to the console
@@ -26,7 +26,7 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Add a person, and print the link with which they choose a password
+    /// Add a person, and print the link with which they choose a password or link their company account
     #[command(
         after_help = "Example: stanchion people invite ada@shop.example --name Ada --role owner"
     )]
@@ -43,9 +43,15 @@ enum Action {
     /// List all people, newest first
     #[command(after_help = "Example: stanchion people list --json")]
     List,
-    /// End a person's password and sessions, and print the link with which they choose a new one
+    /// End a person's password, company account and sessions, and print the link with which they set up a new one
     #[command(after_help = "Example: stanchion people reset-password ada@shop.example")]
     ResetPassword {
+        /// Email address of the person
+        email: String,
+    },
+    /// Print a link that signs a person in without a password or the identity provider, for example while the provider is down
+    #[command(after_help = "Example: stanchion people sign-in-link ada@shop.example")]
+    SignInLink {
         /// Email address of the person
         email: String,
     },
@@ -67,14 +73,15 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         session.replicate_at_end(&store);
     }
     let keys = Keys::new(&store, session.ids.clone());
-    let people = People::new(&store, session.ids.clone(), keys.clone());
+    let methods = session.config.sign_in_methods();
+    let people = People::new(&store, session.ids.clone(), keys.clone(), methods);
     match action {
         Action::Invite { email, name, role } => {
             let link = people
                 .invite(NewPerson { name, email, role }, None)
                 .await
                 .context("cannot invite this person")?;
-            print_link(&link, &session.config.server, json)?;
+            print_link(&link, "token", &session.config, json)?;
         }
         Action::List if json => {
             for person in all(&people).await? {
@@ -85,7 +92,12 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         Action::ResetPassword { email } => {
             let person = find(&people, &email).await?;
             let link = people.create_link(person.id, None).await?;
-            print_link(&link, &session.config.server, json)?;
+            print_link(&link, "token", &session.config, json)?;
+        }
+        Action::SignInLink { email } => {
+            let person = find(&people, &email).await?;
+            let link = people.create_sign_in_link(person.id).await?;
+            print_link(&link, "sign-in", &session.config, json)?;
         }
         Action::Delete { email } => remove(&store, &people, &keys, &email, json).await?,
     }
@@ -139,24 +151,38 @@ async fn remove(
     Ok(table::print(valid.iter().map(key::row))?)
 }
 
-fn print_link(link: &PasswordLink, server: &HttpConfig, json: bool) -> anyhow::Result<()> {
+/// `parameter` tells the console which page to show for the link.
+fn print_link(
+    link: &PasswordLink,
+    parameter: &str,
+    config: &Config,
+    json: bool,
+) -> anyhow::Result<()> {
     let token = link.token.encode();
     let expires_at = link.expires_at;
     if json {
         let person = view(&link.person);
         return print_json(&json!({ "person": person, "token": token, "expires_at": expires_at }));
     }
-    let scheme = if server.tls() { "https" } else { "http" };
-    let mut address = server.listen;
-    if address.ip().is_unspecified() {
-        address.set_ip(Ipv4Addr::LOCALHOST.into());
-    }
+    let console = console_url(config);
     print(format_args!(
-        "{scheme}://{address}/#token={token}\n\
-         Open this link to choose a password. It works once, until {expires_at}.\n\
+        "{console}#{parameter}={token}\n\
+         Open this link to sign in. It works once, until {expires_at}.\n\
          If the console has another address, replace the part before the #."
     ))?;
     Ok(())
+}
+
+fn console_url(config: &Config) -> String {
+    if let Some(url) = &config.oidc.redirect_uri {
+        return url.clone();
+    }
+    let scheme = if config.server.tls() { "https" } else { "http" };
+    let mut address = config.server.listen;
+    if address.ip().is_unspecified() {
+        address.set_ip(Ipv4Addr::LOCALHOST.into());
+    }
+    format!("{scheme}://{address}/")
 }
 
 fn view(person: &Person) -> Value {
@@ -166,6 +192,8 @@ fn view(person: &Person) -> Value {
         "email": person.email,
         "role": person.role,
         "has_password": person.has_password(),
+        "oidc_account": person.account,
+        "group": person.group,
         "created_at": person.created_at,
         "created_by": person.created_by,
         "removed_at": person.removed_at,
@@ -175,7 +203,7 @@ fn view(person: &Person) -> Value {
 fn row(person: &Person) -> [String; 5] {
     let state = match person.removed_at {
         Some(at) => format!("removed {at}"),
-        None if person.has_password() => "active".to_owned(),
+        None if person.has_password() || person.account.is_some() => "active".to_owned(),
         None => "invited".to_owned(),
     };
     [

@@ -115,6 +115,10 @@ impl Draft {
         let found = [
             conflicts::of_server(&config.server),
             conflicts::of_auth(&config.auth),
+            config
+                .oidc
+                .conflict(&config.auth)
+                .map(|(key, why)| (key, why.to_owned())),
             conflicts::of_database(&config.database),
             config.limiter.conflict(),
             conflicts::of_cache(&config.cache, &config.database),

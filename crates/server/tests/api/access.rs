@@ -11,7 +11,7 @@ use stanchion_web::keys::NewKey;
 use crate::world::{Fetch as _, Options, SOON, World, problem};
 
 /// Routes that need no credentials.
-const OPEN: [&str; 11] = [
+const OPEN: [&str; 15] = [
     "GET /",
     "GET /console/{*path}",
     "GET /docs",
@@ -20,9 +20,13 @@ const OPEN: [&str; 11] = [
     "GET /openapi.json",
     "GET /problems/{name}",
     "GET /readyz",
+    "GET /v1/session/methods",
+    "POST /v1/oidc/session",
+    "POST /v1/oidc/start",
     "POST /v1/password",
     "POST /v1/password/lookup",
     "POST /v1/session",
+    "POST /v1/session/link",
 ];
 /// Routes that can be public, depending on the configuration.
 const ANONYMOUS: [&str; 15] = [
@@ -81,6 +85,7 @@ async fn only_the_allowed_routes_need_no_credentials() {
         "DELETE /v1/sessions/{id}",
         "GET /v1/keys/current",
         "GET /v1/sessions",
+        "POST /v1/oidc/link",
         "POST /v1/session/extend",
     ];
     assert_eq!(without_scope, own.map(str::to_owned).into());
@@ -154,7 +159,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 155, "check the access of the new route");
+    assert_eq!(checked, 156, "check the access of the new route");
 }
 
 #[tokio::test]

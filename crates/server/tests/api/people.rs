@@ -2,6 +2,7 @@
 
 mod attacks;
 mod invitations;
+mod oidc;
 mod sessions;
 mod shop;
 mod takeovers;
@@ -11,8 +12,7 @@ use reqwest::Method;
 use serde_json::json;
 use stanchion_store::query::Query;
 use stanchion_testkit::SqliteFile;
-use stanchion_web::auth::{Access, ApiKey, NameSet, Scope};
-use stanchion_web::keys::NewKey;
+use stanchion_web::auth::{Access, Scope};
 
 use crate::world::{
     Fetch as _, FromWorld as _, Options, Pending as _, World, each, id_of, merged, on, product,
@@ -361,24 +361,8 @@ async fn a_reset_shuts_out_a_thief_at_once_but_not_the_last_owner(shop: Shop) {
 async fn a_temporary_key_leads_to_no_access_outside_its_process() {
     let file = SqliteFile::temporary();
     let other = Shop::from_world(World::over(&file.url(), Options::default()).await).await;
-    let world = World::over(&file.url(), Options::default()).await;
-    let new = NewKey {
-        name: "demo".to_owned(),
-        scopes: Scope::ALL.map(|scope| scope.to_string()).to_vec(),
-        queues: NameSet::default(),
-        limits: NameSet::default(),
-        expires_in: None,
-        created_by: None,
-    };
-    let created = world.keys.create_temporary(new).await.unwrap();
-    let key = ApiKey {
-        id: created.record.id,
-        secret: created.secret,
-    };
-    let demo = Shop {
-        world,
-        key: key.to_string(),
-    };
+    let mut demo = Shop::from_world(World::over(&file.url(), Options::default()).await).await;
+    demo.key = demo.temporary_key().await;
 
     let max = demo.join("max", "owner").await;
     let post = |path: &str| demo.request(&max, Method::POST, path);

@@ -27,7 +27,7 @@ const AUDIENCE: &str = "stanchion-tests";
 type Sign = Box<dyn Fn(&[u8]) -> Vec<u8>>;
 
 /// Signs tokens with a private key.
-struct Signer {
+pub(crate) struct Signer {
     kid: &'static str,
     algorithm: &'static str,
     /// JWK of the public key, without its `kid`.
@@ -56,7 +56,7 @@ impl Signer {
         }
     }
 
-    fn ec(kid: &'static str) -> Self {
+    pub(crate) fn ec(kid: &'static str) -> Self {
         let algorithm = &ECDSA_P256_SHA256_FIXED_SIGNING;
         let random = SystemRandom::new();
         let key = EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap();
@@ -95,13 +95,13 @@ impl Signer {
         }
     }
 
-    fn jwk(&self) -> Value {
+    pub(crate) fn jwk(&self) -> Value {
         let mut jwk = self.public.clone();
         jwk["kid"] = json!(self.kid);
         jwk
     }
 
-    fn sign(&self, claims: &Value) -> String {
+    pub(crate) fn sign(&self, claims: &Value) -> String {
         self.sign_with(&json!({"alg": self.algorithm, "kid": self.kid}), claims)
     }
 
@@ -113,7 +113,7 @@ impl Signer {
     }
 }
 
-fn now() -> i64 {
+pub(crate) fn now() -> i64 {
     Clock::system().now().as_millis() / 1000
 }
 
@@ -379,7 +379,7 @@ async fn unknown_key_ids_do_not_cause_repeated_downloads() {
     );
 }
 
-fn base64_url(bytes: &[u8]) -> String {
+pub(crate) fn base64_url(bytes: &[u8]) -> String {
     use base64::Engine as _;
     base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(bytes)
 }

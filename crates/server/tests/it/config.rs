@@ -182,6 +182,16 @@ fn the_error_for_an_invalid_value_contains_the_valid_values() {
             "[auth]\njwks = \"keys.json\"",
             "line 2: `auth.jwks` needs `auth.issuer`",
         ),
+        (
+            "[auth]\npasswords = false",
+            "line 2: `auth.passwords` can be false only with `oidc.issuer`",
+        ),
+        ("[oidc]\nclient_id = \"shop\"", "`oidc.issuer` is required"),
+        (
+            "[oidc]\nissuer = 'http://id.example'\nredirect_uri = 'https://shop.example/'\nclient_id = 'shop'\n\
+             client_secret = 'a secret of more than thirty-two characters'",
+            "line 2: `oidc.issuer` must be a URL with https://",
+        ),
     ] {
         assert_invalid(text, expected);
     }

@@ -10,7 +10,7 @@ use stanchion_kernel::{Clock, Timestamp};
 use tokio::sync::{Semaphore, watch};
 
 use super::jwk_set::{Algorithm, KeySet, VerifyingKey};
-use crate::config::{AuthConfig, read_file};
+use crate::config::read_file;
 
 /// Maximum size of the document in bytes.
 const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
@@ -89,10 +89,11 @@ pub enum JwksError {
 }
 
 impl Jwks {
-    /// Loads the keys. A file must be readable. A URL that does not respond is retried later.
+    /// Loads the keys. A file must be readable. A URL that does not respond is retried later. `dependency` names it in metrics.
     pub(crate) async fn open(
         source: &str,
-        config: &AuthConfig,
+        dependency: &'static str,
+        refresh_every: Duration,
         clock: Clock,
     ) -> Result<Self, JwksError> {
         let source = if source.starts_with("http://") || source.starts_with("https://") {
@@ -111,11 +112,10 @@ impl Jwks {
             error_percent: 100,
             ..BreakerConfig::for_timeout(FETCH_TIMEOUT)
         };
-        let refresh_every = Duration::from_secs(config.jwks_refresh_seconds.max(1));
         let jwks = Self(Arc::new(Inner {
             source,
-            issuer: Dependency::new("issuer"),
-            breaker: breaker("issuer", settings, &clock),
+            issuer: Dependency::new(dependency),
+            breaker: breaker(dependency, settings, &clock),
             clock,
             refresh_every,
             unknown_every: (refresh_every / 30).clamp(MIN_RELOAD_PAUSE, MAX_RELOAD_PAUSE),
@@ -291,15 +291,23 @@ impl Source {
 }
 
 async fn fetch(client: &reqwest::Client, url: reqwest::Url) -> Result<Vec<u8>, JwksError> {
-    let failed = |error: reqwest::Error| JwksError::Read(error.without_url().to_string());
     let request = client
         .get(url)
         .header("accept", "application/jwk-set+json, application/json");
-    let mut response = request
+    let response = request
         .send()
         .await
         .and_then(reqwest::Response::error_for_status)
         .map_err(failed)?;
+    read_body(response).await
+}
+
+fn failed(error: reqwest::Error) -> JwksError {
+    JwksError::Read(error.without_url().to_string())
+}
+
+/// Reads a response of up to [`MAX_DOCUMENT_BYTES`].
+pub(super) async fn read_body(mut response: reqwest::Response) -> Result<Vec<u8>, JwksError> {
     let mut document = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(failed)? {
         if document.len() + chunk.len() > MAX_DOCUMENT_BYTES {
@@ -310,7 +318,7 @@ async fn fetch(client: &reqwest::Client, url: reqwest::Url) -> Result<Vec<u8>, J
     Ok(document)
 }
 
-fn client(url: &str) -> Result<reqwest::Client, JwksError> {
+pub(super) fn client(url: &str) -> Result<reqwest::Client, JwksError> {
     stanchion_http_client::for_url(url)
         .timeout(FETCH_TIMEOUT)
         .redirect(reqwest::redirect::Policy::none())
@@ -347,8 +355,8 @@ mod tests {
         let issuer = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let source = format!("http://{}/", issuer.local_addr().unwrap());
         let (clock, time) = Clock::manual(Timestamp::default());
-        let config = AuthConfig::default();
-        let opened = Jwks::open(&source, &config, clock);
+        let refresh_every = Duration::from_mins(5);
+        let opened = Jwks::open(&source, "issuer", refresh_every, clock);
         let rejected = async { drop(accept(&issuer).await) };
         let (jwks, ()) = tokio::join!(opened, rejected);
         time.advance(MAX_RELOAD_PAUSE);

@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Deserializer};
@@ -79,13 +80,13 @@ struct Claims {
 
 #[derive(Deserialize)]
 #[serde(untagged)]
-enum OneOrMany {
+pub(super) enum OneOrMany {
     One(String),
     Many(Vec<String>),
 }
 
 impl OneOrMany {
-    fn as_slice(&self) -> &[String] {
+    pub(super) fn as_slice(&self) -> &[String] {
         match self {
             Self::One(text) => std::slice::from_ref(text),
             Self::Many(texts) => texts,
@@ -103,12 +104,23 @@ impl Tokens {
             let cause = "auth.jwks requires auth.issuer and auth.audience, so that tokens for other services are rejected";
             return Err(JwksError::Config(cause.to_owned()));
         };
-        Ok(Some(Self {
-            jwks: Jwks::open(source.reveal(), config, clock.clone()).await?,
-            issuer: issuer.clone(),
-            audience: audience.clone(),
+        let refresh_every = Duration::from_secs(config.jwks_refresh_seconds.max(1));
+        let jwks = Jwks::open(source.reveal(), "issuer", refresh_every, clock.clone()).await?;
+        Ok(Some(Self::new(
+            jwks,
+            issuer.clone(),
+            audience.clone(),
             clock,
-        }))
+        )))
+    }
+
+    pub(super) fn new(jwks: Jwks, issuer: String, audience: String, clock: Clock) -> Self {
+        Self {
+            jwks,
+            issuer,
+            audience,
+            clock,
+        }
     }
 
     /// Reloads the keys periodically. Runs until it is cancelled.
@@ -121,24 +133,35 @@ impl Tokens {
     /// # Errors
     /// [`KeyPending`] if the key of the token may not be loaded yet.
     pub(crate) async fn verify(&self, token: &str) -> Result<Option<Subject>, KeyPending> {
-        let Some(token) = Unverified::parse(token) else {
-            return Ok(None);
-        };
-        let claims = token.claims;
-        // An unacceptable token does not need a key.
-        if !self.accepts(&claims) {
-            return Ok(None);
-        }
-        let kid = token.header.kid.as_deref();
-        let algorithm = token.header.alg;
-        let issued = claims.issued(self.clock.now());
-        let key = self.jwks.find(kid, algorithm, issued).await?;
-        let is_signed = key.is_some_and(|key| key.verifies(token.message, &token.signature));
-        Ok(is_signed.then(|| Subject {
+        let token = self.check(token).await?;
+        Ok(token.map(|Parts { claims, .. }| Subject {
             scopes: claims.scopes(),
             queues: claims.queues(),
             name: claims.sub.into(),
         }))
+    }
+
+    /// Like [`Tokens::verify`], but returns other claims. A token that lacks them is invalid.
+    pub(super) async fn verify_as<T: DeserializeOwned>(
+        &self,
+        token: &str,
+    ) -> Result<Option<T>, KeyPending> {
+        let token = self.check(token).await?;
+        Ok(token.and_then(|token| parse(token.payload)))
+    }
+
+    /// Returns the parts of a token if it is valid.
+    async fn check<'a>(&self, token: &'a str) -> Result<Option<Parts<'a>>, KeyPending> {
+        // An unacceptable token does not need a key.
+        let Some(token) = Parts::parse(token).filter(|token| self.accepts(&token.claims)) else {
+            return Ok(None);
+        };
+        let kid = token.header.kid.as_deref();
+        let algorithm = token.header.alg;
+        let issued = token.claims.issued(self.clock.now());
+        let key = self.jwks.find(kid, algorithm, issued).await?;
+        let is_signed = key.is_some_and(|key| key.verifies(token.message, &token.signature));
+        Ok(is_signed.then_some(token))
     }
 
     fn accepts(&self, claims: &Claims) -> bool {
@@ -156,23 +179,26 @@ impl Tokens {
     }
 }
 
-/// Parts of a token before the check of its signature.
-struct Unverified<'a> {
+/// Parts of a token, whose signature may be wrong.
+struct Parts<'a> {
     header: Header,
     claims: Claims,
+    /// All claims, still encoded.
+    payload: &'a str,
     message: &'a [u8],
     signature: Vec<u8>,
 }
 
-impl<'a> Unverified<'a> {
+impl<'a> Parts<'a> {
     fn parse(token: &'a str) -> Option<Self> {
         let (message, signature) = token.rsplit_once('.')?;
-        let (header, claims) = message.split_once('.')?;
+        let (header, payload) = message.split_once('.')?;
         let header: Header = parse(header)?;
         header.is_supported().then_some(())?;
         Some(Self {
             header,
-            claims: parse(claims)?,
+            claims: parse(payload)?,
+            payload,
             message: message.as_bytes(),
             signature: decode(signature)?,
         })

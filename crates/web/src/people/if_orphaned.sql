@@ -1,5 +1,6 @@
 -- Returns a row if the API key is orphaned. Only the first key of a chain names its person and is marked, so the query walks up to that one.
 -- Release 0.2 marks no keys, and neither does `restore --end passwords`, so the person's present state counts too.
+-- We never hear when someone leaves a group, so the keys of a group's member are orphaned from the start.
 WITH RECURSIVE ancestor AS (
     SELECT creator_key, creator_person, orphaned_at FROM stanchion_web.keys WHERE id = $1
     UNION ALL
@@ -7,4 +8,5 @@ WITH RECURSIVE ancestor AS (
     FROM ancestor JOIN stanchion_web.keys AS parent ON parent.id = ancestor.creator_key
 )
 SELECT 1 FROM ancestor JOIN stanchion_web.people AS creator ON creator.id = creator_person
-WHERE orphaned_at IS NOT NULL OR creator.role <> 'owner' OR creator.password_hash IS NULL
+WHERE orphaned_at IS NOT NULL OR creator.role <> 'owner' OR creator.removed_at IS NOT NULL OR creator.role_group IS NOT NULL
+    OR coalesce(creator.password_hash, creator.oidc_subject) IS NULL

@@ -1,11 +1,16 @@
 use std::net::IpAddr;
 
+use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
+use utoipa::ToSchema;
 
+use crate::audit::Actor;
 use crate::role::Role;
 use crate::scope::Scope;
 use crate::secret::Secret;
+
+pub(super) const MAX_NAME_CHARS: usize = 100;
 
 /// A staff account.
 pub struct Person {
@@ -21,19 +26,54 @@ pub struct Person {
     pub password_hash: Option<String>,
     /// The only process that accepts the password, if the link came from temporary credentials.
     pub(super) process_tag: Option<Vec<u8>>,
+    /// Their account at the identity provider, once it is linked.
+    pub account: Option<Account>,
+    /// The provider's group that has granted the role; `None` for an invited person.
+    pub group: Option<String>,
     /// Time of the invitation.
     pub created_at: Timestamp,
-    /// Sender of the invitation, as `person:ID` or `key:ID`; `None` for the command line.
+    /// Sender of the invitation, as `person:ID` or `key:ID`; `None` for the command line and for a group.
     pub created_by: Option<String>,
     /// Time of removal.
     pub removed_at: Option<Timestamp>,
 }
 
 impl Person {
-    /// Whether the person can sign in.
+    /// Whether the person has a password. That of a group's member, which only release 0.2 can set, does not count.
     pub fn has_password(&self) -> bool {
-        self.password_hash.is_some()
+        self.password_hash.is_some() && self.group.is_none()
     }
+
+    /// Forgets the password, and an account that a thief could have linked with it. A group's member could not.
+    pub(super) fn forget_credentials(&mut self) {
+        self.password_hash = None;
+        if self.group.is_none() {
+            self.account = None;
+        }
+    }
+
+    pub(super) fn as_actor(&self, browser: &Browser) -> Actor {
+        Actor::person(self.id, &self.name, browser.address)
+    }
+}
+
+/// An account at an identity provider.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+#[schema(as = OidcAccount)]
+pub struct Account {
+    /// The provider's issuer.
+    pub issuer: String,
+    /// The account's id there, from the claim `sub`.
+    pub subject: String,
+}
+
+/// The ways in which people can sign in.
+#[derive(Clone, Debug)]
+pub struct SignInMethods {
+    /// Whether passwords are accepted.
+    pub passwords: bool,
+    /// Issuer of the identity provider, if there is one.
+    pub issuer: Option<String>,
 }
 
 /// A person to invite.
@@ -47,7 +87,7 @@ pub struct NewPerson {
     pub role: Role,
 }
 
-/// A new link that sets a person's password once.
+/// A new link that lets a person in once.
 pub struct PasswordLink {
     /// The person.
     pub person: Person,
@@ -125,6 +165,30 @@ pub enum PeopleError {
     /// The link is unknown, used, expired or withdrawn.
     #[error("this link has expired or has already been used; ask an owner for a new one")]
     InvalidLink,
+    /// The provider has confirmed someone who has no role here.
+    #[error(
+        "your company account has no access to this shop; open your invitation, link the account while you are signed in, or ask an owner"
+    )]
+    NoAccess,
+    /// A group's member has the address of a person who is not linked to their account.
+    #[error(
+        "a person with your email address already exists; sign in as that person and link your company account, or ask an owner for a link"
+    )]
+    NotLinked,
+    /// The provider does not vouch for the account's address.
+    #[error("the identity provider has not verified your email address; ask its administrator")]
+    UnverifiedEmail,
+    /// The link was made for another address than the account's.
+    #[error("this link is for another email address than that of your company account")]
+    OtherEmail,
+    /// The account belongs to another person.
+    #[error("this company account is already linked to another person")]
+    AccountTaken,
+    /// The change would bypass the person's group.
+    #[error(
+        "this person's access follows their group at the identity provider; change it there, or remove the person and invite them"
+    )]
+    ManagedByGroup,
     /// The change would leave the shop without an owner.
     #[error("this is the last owner who can sign in; make someone else an owner first")]
     LastOwner,
@@ -138,12 +202,12 @@ pub enum PeopleError {
     LimitedCaller,
     /// The API key stems from a person who has since lost the authority to create it.
     #[error(
-        "this API key can no longer manage people or keys, because it stems from a person who was removed or got another role or password; use a new key"
+        "this API key can no longer manage people or keys, because it stems from a person who was removed, got another role or password, or has their role from a group; use a new key"
     )]
     OrphanedKey,
-    /// The session's password was entered too long ago.
+    /// The person has authenticated too long ago.
     #[error(
-        "changing people, creating API keys and ending other sessions require a recent password; sign in again"
+        "changing people, creating API keys and ending other sessions require a recent sign-in; sign in again"
     )]
     ReauthenticationRequired,
     /// The change would outlive the caller's temporary credentials.
@@ -184,9 +248,15 @@ pub(super) fn is_email(text: &str) -> bool {
             .all(|c| c.is_ascii_graphic() || c.is_alphanumeric())
 }
 
+pub(super) fn is_name(text: &str) -> bool {
+    !text.trim().is_empty()
+        && text.chars().count() <= MAX_NAME_CHARS
+        && !text.contains(char::is_control)
+}
+
 pub(super) fn check(name: &str, email: &str) -> Result<(), PeopleError> {
     let mut errors = Vec::new();
-    if name.trim().is_empty() || name.chars().count() > 100 || name.chars().any(char::is_control) {
+    if !is_name(name) {
         errors.push((
             "name",
             "must have 1 to 100 characters without control characters",

@@ -4,12 +4,15 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError, Tx, TxKind};
 
-use super::model::{Browser, ListedSession, NewPerson, Person, public_id};
+use super::model::{Account, Browser, ListedSession, NewPerson, Person, SignInMethods, public_id};
 use crate::role::Role;
 
 const BY_EMAIL: &str =
-    "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at
+    "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group
     FROM stanchion_web.people WHERE email = $1 AND removed_at IS NULL";
+const BY_ACCOUNT: &str =
+    "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group
+    FROM stanchion_web.people WHERE oidc_issuer = $1 AND oidc_subject = $2 AND removed_at IS NULL";
 const BY_LINK: &str = include_str!("by_link.sql");
 const IF_ORPHANED: &str = include_str!("if_orphaned.sql");
 const ORPHAN_KEYS: &str = "UPDATE stanchion_web.keys SET orphaned_at = now() WHERE creator_person = $1 AND orphaned_at IS NULL";
@@ -33,7 +36,7 @@ pub(super) async fn lock(store: &Store) -> Result<Tx, StoreError> {
 }
 
 pub(super) fn list(before: Uuid, limit: u32) -> Query {
-    let sql = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at
+    let sql = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group
         FROM stanchion_web.people WHERE id < $1 ORDER BY id DESC LIMIT $2";
     Query::new("person_list", sql)
         .bind(before)
@@ -41,7 +44,7 @@ pub(super) fn list(before: Uuid, limit: u32) -> Query {
 }
 
 pub(super) fn by_id(id: Uuid) -> Query {
-    let sql = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at
+    let sql = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group
         FROM stanchion_web.people WHERE id = $1";
     Query::new("person_by_id", sql).bind(id)
 }
@@ -50,8 +53,40 @@ pub(super) fn by_email(email: String) -> Query {
     Query::new("person_by_email", BY_EMAIL).bind(email)
 }
 
-pub(super) fn by_link(hash: [u8; 32]) -> Query {
-    Query::new("person_by_link", BY_LINK).bind(hash.to_vec())
+/// Finds the person of a valid link. With `must_sign_in`, only a sign-in link counts.
+pub(super) fn by_link(hash: [u8; 32], must_sign_in: bool) -> Query {
+    Query::new("person_by_link", BY_LINK)
+        .bind(hash.to_vec())
+        .bind(must_sign_in)
+}
+
+pub(super) async fn find_one(tx: &mut Tx, query: Query) -> Result<Option<Person>, StoreError> {
+    Ok(query.run_in(tx, person).await?.pop())
+}
+
+pub(super) async fn find_by_account(
+    tx: &mut Tx,
+    account: &Account,
+) -> Result<Option<Person>, StoreError> {
+    let find = Query::new("person_by_account", BY_ACCOUNT)
+        .bind(account.issuer.clone())
+        .bind(account.subject.clone());
+    find_one(tx, find).await
+}
+
+/// Whether a removed person had this account or address. Only a group's new member needs this, so it may read all people.
+pub(super) async fn was_removed(
+    tx: &mut Tx,
+    account: &Account,
+    email: String,
+) -> Result<bool, StoreError> {
+    let sql = "SELECT 1 FROM stanchion_web.people
+        WHERE removed_at IS NOT NULL AND (email = $3 OR (oidc_issuer = $1 AND oidc_subject = $2)) LIMIT 1";
+    let find = Query::new("person_was_removed", sql)
+        .bind(account.issuer.clone())
+        .bind(account.subject.clone())
+        .bind(email);
+    exists(tx, find).await
 }
 
 /// Returns a row if the API key is orphaned.
@@ -60,7 +95,13 @@ pub(super) fn if_orphaned(key: Uuid) -> Query {
 }
 
 pub(super) fn person(row: &Row<'_>) -> Result<Person, StoreError> {
+    let issuer: Option<String> = row.get("oidc_issuer")?;
+    let subject: Option<String> = row.get("oidc_subject")?;
     Ok(Person {
+        account: issuer
+            .zip(subject)
+            .map(|(issuer, subject)| Account { issuer, subject }),
+        group: row.get("role_group")?,
         id: row.get("id")?,
         name: row.lossy_text("name")?,
         email: row.lossy_text("email")?,
@@ -82,7 +123,7 @@ pub(super) async fn insert(
 ) -> Result<Option<Person>, StoreError> {
     let sql = "INSERT INTO stanchion_web.people (id, name, email, role, created_at, created_by)
         VALUES ($1, $2, $3, $4, now(), $5) ON CONFLICT DO NOTHING
-        RETURNING id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at";
+        RETURNING id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group";
     let insert = Query::new("person_insert", sql)
         .bind(id)
         .bind(new.name)
@@ -93,12 +134,17 @@ pub(super) async fn insert(
 }
 
 pub(super) async fn update(tx: &mut Tx, person: &Person) -> Result<(), StoreError> {
-    let sql = "UPDATE stanchion_web.people SET name = $2, password_hash = $3, process_tag = $4 WHERE id = $1";
+    let sql = "UPDATE stanchion_web.people
+        SET name = $2, password_hash = $3, process_tag = $4, oidc_issuer = $5, oidc_subject = $6, role_group = $7 WHERE id = $1";
+    let account = person.account.as_ref();
     let update = Query::new("person_update", sql)
         .bind(person.id)
         .bind(person.name.clone())
         .bind(person.password_hash.clone())
-        .bind(person.process_tag.clone());
+        .bind(person.process_tag.clone())
+        .bind(account.map(|account| account.issuer.clone()))
+        .bind(account.map(|account| account.subject.clone()))
+        .bind(person.group.clone());
     execute(tx, update).await
 }
 
@@ -131,10 +177,19 @@ pub(super) async fn remove(tx: &mut Tx, id: Uuid) -> Result<(), StoreError> {
     execute(tx, Query::new("person_remove", sql).bind(id)).await
 }
 
-pub(super) async fn has_other_owner(tx: &mut Tx, id: Uuid) -> Result<bool, StoreError> {
-    let sql = "SELECT 1 FROM stanchion_web.people
-        WHERE role = 'owner' AND password_hash IS NOT NULL AND process_tag IS NULL AND id <> $1 LIMIT 1";
-    exists(tx, Query::new("person_other_owner", sql).bind(id)).await
+/// Lists the owners who can sign in for good. Someone with a role from a group may have left it without our knowledge.
+pub(super) async fn lasting_owners(
+    tx: &mut Tx,
+    methods: &SignInMethods,
+) -> Result<Vec<Uuid>, StoreError> {
+    let sql = "SELECT id FROM stanchion_web.people
+        WHERE role = 'owner' AND removed_at IS NULL AND process_tag IS NULL AND role_group IS NULL
+            AND (($1 AND password_hash IS NOT NULL) OR oidc_issuer = $2)
+        LIMIT 2";
+    let list = Query::new("person_lasting_owners", sql)
+        .bind(methods.passwords)
+        .bind(methods.issuer.clone());
+    list.run_in(tx, |row| row.get("id")).await
 }
 
 /// Whether this is the id of a session or an API key that no one has ended.
@@ -149,7 +204,7 @@ pub(super) async fn is_recent_session(
     id: Uuid,
     max_age: Duration,
 ) -> Result<bool, StoreError> {
-    let sql = "SELECT 1 FROM stanchion_web.sessions WHERE id = $1 AND created_at + $2 > now()";
+    let sql = "SELECT 1 FROM stanchion_web.sessions WHERE id = $1 AND coalesce(authenticated_at, created_at) + $2 > now()";
     exists(
         tx,
         Query::new("session_recent", sql)
@@ -171,17 +226,24 @@ pub(super) async fn insert_link(
     person: Uuid,
     hash: [u8; 32],
     creator: Option<Uuid>,
+    signs_in: bool,
     lifetime: Duration,
 ) -> Result<Timestamp, StoreError> {
-    let sql = "INSERT INTO stanchion_web.password_links (person_id, hash, creator_id, expires_at) VALUES ($1, $2, $3, now() + $4)
-        RETURNING expires_at";
+    let sql = "INSERT INTO stanchion_web.password_links (person_id, hash, creator_id, signs_in, expires_at)
+        VALUES ($1, $2, $3, $4, now() + $5) RETURNING expires_at";
     let insert = Query::new("link_insert", sql)
         .bind(person)
         .bind(hash.to_vec())
         .bind(creator)
+        .bind(signs_in)
         .bind_duration(lifetime);
     let mut stored = insert.run_in(tx, |row| row.time("expires_at")).await?;
     Ok(stored.pop().expect("an insert returns its row"))
+}
+
+pub(super) async fn delete_link(tx: &mut Tx, person: Uuid) -> Result<(), StoreError> {
+    let sql = "DELETE FROM stanchion_web.password_links WHERE person_id = $1";
+    execute(tx, Query::new("link_use", sql).bind(person)).await
 }
 
 /// Deletes a person's sessions and returns their ids. Also deletes their link, and those that they created for others and may have kept.
@@ -210,10 +272,11 @@ pub(super) async fn insert_session(
     person: Uuid,
     hash: [u8; 32],
     browser: &Browser,
-    idle_timeout: Duration,
+    expires_in: Duration,
+    authentication_age: Option<Duration>,
 ) -> Result<(), StoreError> {
-    let sql = "INSERT INTO stanchion_web.sessions (id, person_id, hash, created_at, expires_at, address, user_agent)
-        VALUES ($1, $2, $3, now(), now() + $4, $5, $6)";
+    let sql = "INSERT INTO stanchion_web.sessions (id, person_id, hash, created_at, expires_at, address, user_agent, authenticated_at)
+        VALUES ($1, $2, $3, now(), now() + $4, $5, $6, now() - $7)";
     let user_agent: Option<String> = browser
         .user_agent
         .as_ref()
@@ -222,9 +285,10 @@ pub(super) async fn insert_session(
         .bind(id)
         .bind(person)
         .bind(hash.to_vec())
-        .bind_duration(idle_timeout)
+        .bind_duration(expires_in)
         .bind(browser.address.to_string())
-        .bind(user_agent);
+        .bind(user_agent)
+        .bind_duration(authentication_age);
     execute(tx, insert).await
 }
 
@@ -253,7 +317,8 @@ pub(super) async fn extend_session(
     let sql = "UPDATE stanchion_web.sessions
         SET expires_at = least(now() + $2, created_at + $3) --? postgres
         SET expires_at = min(now() + $2, created_at + $3) --? !postgres
-        WHERE id = $1 AND expires_at > now()";
+        WHERE id = $1 AND expires_at > now()
+            AND EXISTS (SELECT 1 FROM stanchion_web.people AS p WHERE p.id = person_id AND role_group IS NULL)";
     let extend = Query::new("session_extend", sql)
         .bind(id)
         .bind_duration(idle_timeout)
@@ -298,6 +363,7 @@ mod tests {
             file.execute(migration.sql);
         }
         for sql in [
+            BY_ACCOUNT,
             BY_EMAIL,
             BY_LINK,
             DELETE_LINKS,

@@ -98,6 +98,8 @@ const TOOLS: &[Need] = &[
     Debian("chromium", "chromium"),
     Npm("playwright-core@1"),
     Npm("axe-core@4"),
+    // A certified OpenID Connect provider.
+    Npm("oidc-provider@9"),
 ];
 /// Further needs of its slow tests.
 const SLOW_TOOLS: &[Need] = &[

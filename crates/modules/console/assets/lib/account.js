@@ -3,6 +3,7 @@ import {
   api,
   caller,
   hasSession,
+  hasSignedOut,
   identify,
   person,
   Problem,
@@ -12,6 +13,7 @@ import {
 } from "./api.js";
 import { fill, h } from "./dom.js";
 import { field, form, formDialog, input, submitButton } from "./forms.js";
+import { providerButton } from "./oidc.js";
 import { button, card, empty, page, toast } from "./ui.js";
 
 const INVITE_OWNER = "stanchion people invite EMAIL --name NAME --role owner";
@@ -45,21 +47,48 @@ function newPasswordIn({ new_password, repeated }) {
   });
 }
 
-/** Sends a password, unless it would travel unencrypted. @param {() => Promise<Schemas["Session"]>} request */
+/** Sends credentials, unless they would travel unencrypted. @param {() => Promise<Schemas["Session"]>} request */
 async function startSession(request) {
   if (!isSecureContext)
     throw new Problem(0, {
       detail:
-        "Passwords need a secure connection. Open the console at its https:// address.",
+        "Signing in needs a secure connection. Open the console at its https:// address.",
     });
   useSession(await request());
   await identify();
 }
 
-/** Asks for a password or an API key, and resolves to whether the user has signed in.
- * @param {boolean} isConfirmation Whether the session is still valid, but a change needs a recent password. */
+/** Resolves to the ways to sign in. A 0.2 server does not have this route, and accepts passwords. */
+export const signInMethods = () =>
+  api
+    .get("/v1/session/methods", { key: "" })
+    .catch(() => ({ password: true, oidc: false }));
+
+/** @param {string | undefined} email */
+const passwordFields = (email) => [
+  field(
+    "Email",
+    input("email", {
+      required: true,
+      inputmode: "email",
+      autocomplete: "username",
+      value: email,
+    }),
+  ),
+  field(
+    "Password",
+    passwordInput("password", "current-password", Boolean(email)),
+    "Forgot it? Ask an owner for a new link.",
+  ),
+];
+
+/** Asks for a password, a company account or an API key, and resolves to whether the user has signed in.
+ * @param {boolean} isConfirmation Whether the session is still valid, but a change needs a recent sign-in. */
 export async function signInDialog(isConfirmation) {
+  const methods = await signInMethods();
   const email = person()?.email;
+  const asksForPassword = methods.password && person()?.has_password !== false;
+  const step = asksForPassword ? "enter your password again" : "sign in again";
   const fields = h(
     "div",
     { class: "stack sign-in" },
@@ -68,23 +97,16 @@ export async function signInDialog(isConfirmation) {
         "p",
         {},
         isConfirmation
-          ? "This changes who has access to the shop, so enter your password again to continue."
-          : "Your session has ended. Enter your password to continue where you left off.",
+          ? `This changes who has access to the shop, so ${step} to continue.`
+          : `Your session has ended. To continue where you left off, ${step}.`,
       ),
-    field(
-      "Email",
-      input("email", {
-        required: true,
-        inputmode: "email",
-        autocomplete: "username",
-        value: email,
-      }),
-    ),
-    field(
-      "Password",
-      passwordInput("password", "current-password", Boolean(email)),
-      "Forgot it? Ask an owner for a new link.",
-    ),
+    methods.oidc &&
+      providerButton(
+        "Use your company account",
+        isConfirmation || hasSignedOut(),
+        signInWithProvider,
+      ),
+    asksForPassword && passwordFields(email),
     !email &&
       h(
         "details",
@@ -103,6 +125,11 @@ export async function signInDialog(isConfirmation) {
       button("Use an API key", askForKey, { small: true, icon: "key" }),
     ),
   );
+  /** @param {import("./oidc.js").Callback} body */
+  async function signInWithProvider(body) {
+    await startSession(() => api.post("/v1/oidc/session", { body, key: "" }));
+    fields.closest("dialog")?.close("submitted");
+  }
   function askForKey() {
     const key = input("key", {
       type: "password",
@@ -139,7 +166,7 @@ export async function signInDialog(isConfirmation) {
 }
 
 /** @param {Schemas["Person"]} person */
-export function changePassword({ email, role }) {
+export function changePassword({ email, role, oidc_account }) {
   /** @param {Values} values */
   async function submit(values) {
     const body = {
@@ -158,6 +185,12 @@ export function changePassword({ email, role }) {
       passwordInput("password", "current-password", true),
     ),
     newPasswordFields(),
+    oidc_account &&
+      h(
+        "p",
+        { class: "muted" },
+        "This unlinks your company account, in case someone else has linked it. You can link it again afterward.",
+      ),
     role === "owner" &&
       h(
         "p",
@@ -167,42 +200,80 @@ export function changePassword({ email, role }) {
   );
 }
 
-/** Creates the page of an invitation or a reset link. @param {string} token @param {() => unknown} done */
-export async function passwordPage(token, done) {
-  const title = "Choose your password";
+/** @typedef {{ token: string, signsIn: boolean }} Link An invitation, a reset link, or a sign-in link from the command line. */
+
+/** Creates the page of a link. @param {Link} link @param {() => unknown} done */
+export async function linkPage({ token, signsIn }, done) {
   // An address in the link itself could be forged.
-  const account = await unlessMissing(
-    api.post("/v1/password/lookup", { body: { token }, key: "" }),
-  );
+  const [account, methods] = await Promise.all([
+    unlessMissing(
+      api.post("/v1/password/lookup", { body: { token }, key: "" }),
+    ),
+    signInMethods(),
+  ]);
   if (!account)
     return page(
-      { title },
+      { title: "Welcome" },
       empty({
         icon: "key",
         title: "This link has expired or has already been used",
-        text: "Sign in if you have a password, or ask an owner for a new link.",
+        text: "Sign in if you have done so before, or ask an owner for a new link.",
       }),
     );
+  if (signsIn) return signInLinkPage(token, account.email, done);
+  /** @param {import("./oidc.js").Callback} response */
+  async function linkAccount(response) {
+    const body = { ...response, token };
+    await startSession(() => api.post("/v1/oidc/session", { body, key: "" }));
+    toast("Account linked. Next time, sign in with your company account.");
+    await done();
+  }
   /** @param {Values} values */
-  async function submit(values) {
+  async function savePassword(values) {
     const body = { token, new_password: newPasswordIn(values) };
     await startSession(() => api.post("/v1/password", { body, key: "" }));
     toast(`Password saved. Next time, sign in as ${person()?.email}.`);
     await done();
   }
   return page(
-    { title, subtitle: "You will sign in with it and your email address." },
-    card(
-      {},
-      form(
-        submit,
-        [
-          accountField(account.email),
-          h("div", { class: "columns" }, newPasswordFields()),
-        ],
-        submitButton("Save and sign in"),
+    methods.oidc
+      ? { title: "Welcome", subtitle: `This link is for ${account.email}.` }
+      : {
+          title: "Choose your password",
+          subtitle: "You will sign in with it and your email address.",
+        },
+    methods.oidc &&
+      card({}, providerButton("Use your company account", true, linkAccount)),
+    methods.password &&
+      card(
+        { title: methods.oidc ? "Or choose a password" : undefined },
+        form(
+          savePassword,
+          [
+            accountField(account.email),
+            h("div", { class: "columns" }, newPasswordFields()),
+          ],
+          submitButton("Save and sign in"),
+        ),
       ),
-    ),
+  );
+}
+
+/** Waits for a click, or anyone could send their own link and have the recipient work in their name.
+ * @param {string} token @param {string} email @param {() => unknown} done */
+function signInLinkPage(token, email, done) {
+  async function signIn() {
+    const body = { token };
+    await startSession(() => api.post("/v1/session/link", { body, key: "" }));
+    await done();
+  }
+  return page(
+    { title: "Welcome" },
+    empty({
+      icon: "key",
+      title: `This link signs you in as ${email}`,
+      action: button("Continue", signIn, { kind: "primary" }),
+    }),
   );
 }
 

@@ -4,6 +4,8 @@
 const KEY = "stanchion.key";
 /** A person's session, in `localStorage` for all tabs. Its id is useless without the cookie, which scripts cannot read. */
 const SESSION = "stanchion.session";
+/** Set from a sign-out until the next sign-in. */
+const SIGNED_OUT = "stanchion.signed-out";
 
 /** Emits `rejected` when the server refuses the credentials, and `offline` or `online` after each request. */
 export const connection = new EventTarget();
@@ -127,9 +129,17 @@ export function useKey(key) {
 /** Keeps a new session for all tabs. @param {Schemas["Session"]} session */
 export function useSession(session) {
   localStorage.setItem(SESSION, JSON.stringify(session));
+  localStorage.removeItem(SIGNED_OUT);
   sessionStorage.removeItem(KEY);
   caller = undefined;
 }
+
+/** Replaces the person of the present session. @param {Schemas["Person"]} person */
+export const updatePerson = (person) =>
+  localStorage.setItem(SESSION, JSON.stringify({ ...storedSession(), person }));
+
+/** Tells whether the last person has signed out. They may still be signed in at the identity provider. */
+export const hasSignedOut = () => localStorage.getItem(SIGNED_OUT) !== null;
 
 /** @returns {Partial<Schemas["Session"]>} An ended session keeps its person, so that only the password has to be typed again. */
 const storedSession = () => JSON.parse(localStorage.getItem(SESSION) ?? "{}");
@@ -157,6 +167,7 @@ export async function signOut() {
     await api.delete("/v1/session").catch((error) => {
       if (!hasStatus(error, 401)) throw error;
     });
+  localStorage.setItem(SIGNED_OUT, "");
   localStorage.removeItem(SESSION);
   caller = undefined;
 }

@@ -1,8 +1,9 @@
 // The dialog in which a person sees where they are signed in, and ends those sessions.
-import { changePassword } from "./account.js";
-import { api, unlessMissing } from "./api.js";
+import { changePassword, signInMethods } from "./account.js";
+import { api, unlessMissing, updatePerson } from "./api.js";
 import { fill, h } from "./dom.js";
 import { dialog } from "./forms.js";
+import { providerButton } from "./oidc.js";
 import { badge, button, failure, loading, time, toast } from "./ui.js";
 
 /** The first match counts, because Edge also claims to be Chrome, and Chrome to be Safari. */
@@ -57,8 +58,25 @@ function sessionRow({ id, current, address, user_agent, created_at }, reload) {
   );
 }
 
+/** @param {Schemas["Person"]} person @param {() => void} done */
+function companyAccount({ group, oidc_account }, done) {
+  /** @param {import("./oidc.js").Callback} body */
+  async function link(body) {
+    updatePerson(await api.post("/v1/oidc/link", { body }));
+    toast("Account linked. Next time, you can sign in with it.");
+    done();
+  }
+  if (group) return h("p", {}, `Your role comes from the group “${group}”.`);
+  const label = oidc_account ? "Link another account" : "Link company account";
+  return [
+    oidc_account && h("p", {}, "Your company account is linked."),
+    providerButton(label, true, link),
+  ];
+}
+
 /** @param {Schemas["Person"]} person */
-export function sessionsDialog(person) {
+export async function sessionsDialog(person) {
+  const methods = await signInMethods();
   const outlet = h("div", {}, loading());
   async function reload() {
     try {
@@ -75,12 +93,16 @@ export function sessionsDialog(person) {
   }
   const element = dialog(
     { title: "Password and sessions" },
-    h(
-      "p",
-      { class: "muted" },
-      "If you do not recognize a session, change your password. That ends all the others.",
-    ),
-    h("div", { class: "row" }, button("Change password", switchToPassword)),
+    methods.oidc && companyAccount(person, () => element.close()),
+    methods.password &&
+      person.has_password && [
+        h(
+          "p",
+          { class: "muted" },
+          "If you do not recognize a session, change your password. That ends all the others.",
+        ),
+        h("div", { class: "row" }, button("Change password", switchToPassword)),
+      ],
     outlet,
   );
   reload();

@@ -14,7 +14,11 @@ const COLUMNS = [
     cell: ({ id, name }) => h("a", { href: href(["people", id]) }, name),
   },
   { title: "Email", cell: ({ email }) => email },
-  { title: "Role", cell: ({ role }) => words(role) },
+  {
+    title: "Role",
+    cell: ({ role, group }) =>
+      group ? `${words(role)}, from ${group}` : words(role),
+  },
   { title: "Status", cell: status },
 ];
 

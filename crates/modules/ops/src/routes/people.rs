@@ -73,7 +73,7 @@ pub(crate) async fn get_person(
 /// again: they keep their id, and get the new name and role.
 ///
 /// To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
-/// neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password in the last ten
+/// neither can API keys that expire or are restricted to certain queues or limits. A person must have signed in within the last ten
 /// minutes.
 #[utoipa::path(post, path = "/v1/people", tag = "people", request_body = PersonInput,
     responses((status = 201, description = "The invitation", body = LinkView), ContentProblems, GrantProblems))]
@@ -96,7 +96,7 @@ pub(crate) async fn invite_person(
 /// Change a person's name or role
 ///
 /// A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created for others.
-/// Their API keys can no longer manage people or keys.
+/// Their API keys can no longer manage people or keys. A role that comes from a group cannot be changed here, and gets 403.
 #[utoipa::path(patch, path = "/v1/people/{id}", tag = "people",
     request_body(content((PersonPatch = "application/merge-patch+json"), (PersonPatch = "application/json"))),
     params(("id" = Uuid, Path, description = "Id of the person")),
@@ -141,6 +141,8 @@ pub(crate) async fn delete_person(
 ///
 /// This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
 /// `stanchion people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or keys.
+///
+/// It also unlinks their account at the identity provider, unless their role comes from a group. The new link can link it again.
 #[utoipa::path(post, path = "/v1/people/{id}/password-link", tag = "people",
     params(("id" = Uuid, Path, description = "Id of the person")),
     responses((status = 201, description = "The link", body = LinkView), PersonProblems))]

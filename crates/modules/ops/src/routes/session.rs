@@ -29,7 +29,8 @@ pub(crate) struct SessionInput {
     email: String,
     /// Current password.
     password: String,
-    /// Changes the password, and ends the person's other sessions. Their API keys can no longer manage people or keys.
+    /// Changes the password, and ends the person's other sessions. It unlinks their account at the identity provider, and their API
+    /// keys can no longer manage people or keys.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_length = 15, max_length = 128)]
     new_password: Option<String>,
@@ -46,7 +47,7 @@ pub(crate) struct PasswordInput {
     new_password: String,
 }
 
-/// A link that sets a password.
+/// An invitation, a reset link or a sign-in link.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PasswordLinkInput {
@@ -61,6 +62,15 @@ pub(crate) struct PasswordLinkAccount {
     email: String,
 }
 
+/// The ways in which people can sign in.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct SignInMethods {
+    /// Whether passwords are accepted.
+    password: bool,
+    /// Whether an identity provider is configured.
+    oidc: bool,
+}
+
 /// A new session. Its secret is in a cookie.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Session)]
@@ -70,10 +80,22 @@ pub(crate) struct SessionView {
     person: PersonView,
 }
 
+/// Get the ways to sign in
+#[utoipa::path(get, path = "/v1/session/methods", tag = "people",
+    responses((status = 200, description = "The ways to sign in", body = SignInMethods)))]
+pub(crate) async fn get_sign_in_methods(State(ops): State<Arc<Ops>>) -> Json<SignInMethods> {
+    let methods = ops.people.methods();
+    Json(SignInMethods {
+        password: methods.passwords,
+        oidc: methods.issuer.is_some(),
+    })
+}
+
 /// Sign in
 ///
 /// This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
 /// It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other origins get 403.
+/// So does every attempt if `auth.passwords` is false.
 #[utoipa::path(post, path = "/v1/session", tag = "people", request_body = SessionInput, responses(
     (status = 201, description = "The session", body = SessionView),
     ContentProblems,
@@ -125,7 +147,32 @@ pub(crate) async fn set_password(
     let browser = browser_of(&caller, &headers);
     let session = ops
         .sign_in
-        .with_link(&token, &new_password, &browser, &caller)
+        .with_link(&token, Some(&new_password), &browser, &caller)
+        .await?;
+    Ok(respond(&ops, &headers, session))
+}
+
+/// Sign in with a link
+///
+/// This uses up a link from `stanchion people sign-in-link`, and needs neither a password nor the identity provider. Any other link
+/// gets 404.
+#[utoipa::path(post, path = "/v1/session/link", tag = "people", request_body = PasswordLinkInput, responses(
+    (status = 201, description = "The session", body = SessionView),
+    ContentProblems,
+    NotFoundProblems,
+    SignInProblems,
+))]
+pub(crate) async fn use_sign_in_link(
+    State(ops): State<Arc<Ops>>,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Small<PasswordLinkInput>,
+) -> Result<Response, Problem> {
+    require_same_origin(&headers)?;
+    let browser = browser_of(&caller, &headers);
+    let session = ops
+        .sign_in
+        .with_link(&input.0.token, None, &browser, &caller)
         .await?;
     Ok(respond(&ops, &headers, session))
 }
@@ -155,7 +202,7 @@ pub(crate) async fn look_up_password_link(
 /// Extend your session
 ///
 /// The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a screen that
-/// refreshes itself does not prove that someone is there.
+/// refreshes itself does not prove that someone is there. The session of a person whose role comes from a group is never extended.
 #[utoipa::path(post, path = "/v1/session/extend", tag = "people",
     responses((status = 204, description = "Extended"), NotFoundProblems))]
 pub(crate) async fn extend_session(
@@ -176,13 +223,13 @@ pub(crate) async fn delete_session(
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let session = session_of(&caller)?;
-    ops.people.sign_out(session).await?;
+    ops.people.sign_out(session, &caller).await?;
     tracing::info!(by = caller.key(), "signed out");
     let cookie = SecretCookie::SESSION.delete(&headers);
     Ok((StatusCode::NO_CONTENT, [(SET_COOKIE, cookie)]).into_response())
 }
 
-fn browser_of(caller: &Caller, headers: &HeaderMap) -> Browser {
+pub(super) fn browser_of(caller: &Caller, headers: &HeaderMap) -> Browser {
     let user_agent = headers
         .get(USER_AGENT)
         .and_then(|field| field.to_str().ok());
@@ -201,7 +248,7 @@ pub(super) fn session_of(caller: &Caller) -> Result<Uuid, Problem> {
 }
 
 /// `server.cors_origins` may allow every page to call the API, but none may have its visitors guess passwords.
-fn require_same_origin(headers: &HeaderMap) -> Result<(), Problem> {
+pub(super) fn require_same_origin(headers: &HeaderMap) -> Result<(), Problem> {
     if is_cross_origin(headers) {
         let detail = "only this server's own pages can sign in";
         return Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail));
@@ -209,7 +256,7 @@ fn require_same_origin(headers: &HeaderMap) -> Result<(), Problem> {
     Ok(())
 }
 
-fn respond(ops: &Ops, request: &HeaderMap, session: Session) -> Response {
+pub(super) fn respond(ops: &Ops, request: &HeaderMap, session: Session) -> Response {
     let device = ops.sign_in.device_cookie(&session.person);
     let cookies = AppendHeaders([
         (

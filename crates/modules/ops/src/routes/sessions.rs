@@ -68,7 +68,7 @@ pub(crate) async fn list_sessions(
 
 /// End one of your sessions
 ///
-/// All servers reject it within a second. You must have entered your password in the last ten minutes.
+/// All servers reject it within a second. You must have signed in within the last ten minutes.
 #[utoipa::path(delete, path = "/v1/sessions/{id}", tag = "people",
     params(("id" = Uuid, Path, description = "Id from the list of your sessions")),
     responses((status = 204, description = "Ended"), GrantProblems, NotFoundProblems))]

@@ -15,7 +15,9 @@ const AUTHOR: &str = "stanchion restore";
 const REVIVED: &str = include_str!("revived.sql");
 const REVOKE_KEYS: &str =
     "UPDATE stanchion_web_keys SET revoked_at_us = ?1 WHERE revoked_at_us IS NULL";
-const DELETE_PASSWORDS: &str = "UPDATE stanchion_web_people SET password_hash = NULL";
+/// A removed person keeps their account, which keeps them out, and so does a group's member, who needs no link.
+const DELETE_PASSWORDS: &str = "UPDATE stanchion_web_people SET password_hash = NULL;
+    UPDATE stanchion_web_people SET oidc_issuer = NULL, oidc_subject = NULL WHERE removed_at_us IS NULL AND role_group IS NULL";
 const FORGET_SECRET: &str = include_str!("forget_secret.sql");
 const EXPIRE_RESERVATIONS: &str = include_str!("expire_reservations.sql");
 const DELETE_SCHEDULES: &str = include_str!("delete_schedules.sql");
@@ -27,7 +29,7 @@ const JOBS: &str = "SELECT id FROM stanchion_jobs_jobs WHERE kind <> ?1";
 pub(super) enum End {
     /// Revoke all API keys
     Keys,
-    /// Delete all passwords, so that each person needs a new link to sign in
+    /// Delete all passwords and unlink company accounts, so that each invited person needs a new link to sign in
     Passwords,
     /// End the mitigations
     Mitigations,

@@ -7,7 +7,11 @@ SELECT 'keys', format('%.8s-%.4s-%.4s-%.4s-%s', hex, substr(hex, 9), substr(hex,
     name || ' (' || scopes || coalesce('; queues ' || queues, '') || ')'
 FROM (SELECT *, lower(hex(id)) AS hex FROM stanchion_web_keys) WHERE revoked_at_us IS NULL AND (expires_at_us IS NULL OR expires_at_us > ?1)
 UNION ALL
-SELECT 'passwords', email, name || ' (' || role || ')' FROM stanchion_web_people WHERE password_hash IS NOT NULL AND process_tag IS NULL
+SELECT 'passwords', email, name || ' (' || role || ')' FROM stanchion_web_people
+WHERE coalesce(password_hash, oidc_subject) IS NOT NULL AND process_tag IS NULL AND removed_at_us IS NULL AND role_group IS NULL
+UNION ALL
+SELECT 'members', email, name || ' (' || role || ' by the group ' || role_group || ')' FROM stanchion_web_people
+WHERE role_group IS NOT NULL AND removed_at_us IS NULL
 UNION ALL
 SELECT 'mitigations', entry ->> '$.action.start.name', 'for ' || ((ends_at_us - ?1) / 1000000) || ' more seconds'
 FROM newest WHERE entry ->> '$.action.start.name' IS NOT NULL

@@ -5,7 +5,8 @@ use std::time::Duration;
 use reqwest::{Method, RequestBuilder, Response};
 use serde_json::{Value, json};
 use stanchion_store::query::Query;
-use stanchion_web::auth::Scope;
+use stanchion_web::auth::{ApiKey, NameSet, Scope};
+use stanchion_web::keys::NewKey;
 
 use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of};
 
@@ -54,6 +55,24 @@ pub(super) fn person(name: &str, role: &str) -> Value {
 }
 
 impl Shop {
+    /// Creates an API key like the demo's.
+    pub(super) async fn temporary_key(&self) -> String {
+        let new = NewKey {
+            name: "demo".to_owned(),
+            scopes: Scope::ALL.map(|scope| scope.to_string()).to_vec(),
+            queues: NameSet::default(),
+            limits: NameSet::default(),
+            expires_in: None,
+            created_by: None,
+        };
+        let created = self.world.keys.create_temporary(new).await.unwrap();
+        let key = ApiKey {
+            id: created.record.id,
+            secret: created.secret,
+        };
+        key.to_string()
+    }
+
     pub(super) async fn invite(&self, key: &str, name: &str, role: &str) -> Response {
         self.world
             .post_as(key, "/v1/people")
@@ -105,7 +124,8 @@ impl Shop {
     /// Makes all sessions and links older.
     pub(super) async fn pass_hours(&self, hours: u64) {
         for sql in [
-            "UPDATE stanchion_web.sessions SET created_at = created_at - $1, expires_at = expires_at - $1",
+            "UPDATE stanchion_web.sessions
+                SET created_at = created_at - $1, authenticated_at = authenticated_at - $1, expires_at = expires_at - $1",
             "UPDATE stanchion_web.password_links SET expires_at = expires_at - $1",
         ] {
             let update = Query::new("pass_hours", sql).bind_duration(Duration::from_hours(hours));

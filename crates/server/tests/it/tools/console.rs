@@ -12,7 +12,7 @@ use stanchion_testkit::{Process, Running, SqliteFile, TempDir, free_port, in_rep
 
 use super::{backdate_variants, run};
 use crate::events::shop::{SECRET, Webhook};
-use crate::process::{Arguments as _, stanchion};
+use crate::process::{Arguments as _, stanchion, succeed};
 use crate::server::{Server, serve};
 
 /// Timeout for a whole journey. Each of its steps has a shorter one, whose error names the step.
@@ -26,6 +26,10 @@ struct Visit {
 
 impl Visit {
     fn start(journey: &str, server: Server, otlp: &str) -> Self {
+        Self::with_variables(journey, server, &[("OTLP", otlp)])
+    }
+
+    fn with_variables(journey: &str, server: Server, variables: &[(&str, &str)]) -> Self {
         let browser = Process::new("node")
             .arg(in_repository(
                 "crates/server/tests/it/tools/console/journey.cjs",
@@ -33,11 +37,8 @@ impl Visit {
             .arg(journey)
             .env("NODE_PATH", node_modules())
             .env("PID", server.running.pid().to_string())
-            .envs([
-                ("BASE", &*server.base),
-                ("KEY", &server.key),
-                ("OTLP", otlp),
-            ])
+            .envs([("BASE", &*server.base), ("KEY", &server.key)])
+            .envs(variables.iter().copied())
             .start();
         Self { server, browser }
     }
@@ -101,6 +102,42 @@ async fn with_an_old_session(journey: &str) {
         END",
     );
     Visit::start(journey, server, "").finish().await;
+}
+
+/// Runs a journey that starts an identity provider, after the server. It gets a sign-in link for the owner Olga from the command line.
+async fn with_a_provider(journey: &str, passwords: bool) {
+    const GROUPS: &str =
+        r#"[{name = "shop-admins", role = "owner"}, {name = "shop-editors", role = "editor"}]"#;
+    let directory = TempDir::new().expect("a directory");
+    let address = format!("127.0.0.1:{}", free_port());
+    // Another host name makes the provider another site.
+    let issuer = format!("http://localhost:{}", free_port());
+    let client_secret = "a secret that needs escaping: 100% + ~";
+    let command = || {
+        stanchion(directory.path()).envs([
+            ("STANCHION_AUTH__PASSWORDS", &*passwords.to_string()),
+            ("STANCHION_OIDC__ISSUER", &issuer),
+            ("STANCHION_OIDC__CLIENT_ID", "stanchion"),
+            ("STANCHION_OIDC__CLIENT_SECRET", client_secret),
+            (
+                "STANCHION_OIDC__REDIRECT_URI",
+                &format!("http://{address}/"),
+            ),
+            ("STANCHION_OIDC__GROUPS", GROUPS),
+        ])
+    };
+    let server = Server::with_key(command().args(["serve", "--listen", &address])).await;
+    let olga = json!({"name": "Olga", "email": "olga@shop.example", "role": "owner"});
+    server.post("/v1/people", olga).await;
+    let printed = succeed(command().args(["people", "sign-in-link", "olga@shop.example"])).await;
+    let variables = [
+        ("ISSUER", &*issuer),
+        ("CLIENT_SECRET", client_secret),
+        ("SIGN_IN_LINK", printed.lines().next().expect("a link")),
+    ];
+    Visit::with_variables(journey, server, &variables)
+        .finish()
+        .await;
 }
 
 async fn on_demo(journey: &str) {
@@ -190,6 +227,8 @@ journeys! {
     the_api_key_of_a_removed_owner_is_listed_and_revoked: on_empty_server("removal"),
     slow_a_viewer_ends_the_session_on_their_phone: on_empty_server("sessions"),
     an_invitation_waits_for_a_recent_password: with_an_old_session("confirmation"),
+    a_company_account_is_linked_and_survives_attacks: with_a_provider("companyAccount", true),
+    without_passwords_a_group_lets_people_in_and_a_link_bridges_an_outage: with_a_provider("companyGroups", false),
     keys_switches_and_mitigations_are_managed: on_empty_server("settings"),
     a_missing_narrow_or_revoked_key_limits_the_screens: on_empty_server("keys"),
     slow_the_tour_leads_from_traffic_to_a_verified_recovery: on_demo("tour"),

@@ -22,7 +22,7 @@ const showLink = ({ person, token, expires_at }) =>
   showSecret(
     `Send this link to ${person.name}`,
     `${location.origin}${location.pathname}#token=${token}`,
-    `We send no email, so pass it on yourself, and privately: anyone who has it can set the password for ${person.email}. It works once, until ${dateTime(expires_at)}.`,
+    `We send no email, so pass it on yourself, and privately: anyone who has it may be able to sign in as ${person.email}. It works once, until ${dateTime(expires_at)}.`,
   );
 
 /** @param {View} view @param {Schemas["PersonRole"]} suggestedRole */
@@ -48,33 +48,46 @@ export async function invite(view, suggestedRole) {
 }
 
 /** @param {Schemas["Person"]} person */
-export async function createLink({ id, name, has_password }) {
+export function resetLabel({ has_password, oidc_account }) {
+  if (oidc_account) return "Reset sign-in";
+  return has_password ? "Reset password" : "New link";
+}
+
+/** @param {Schemas["Person"]} person */
+function resetEffect({ oidc_account, group }) {
+  if (group)
+    return "They are signed out everywhere, and can sign in again while they are in their group. They need the link only if their company account has been replaced.";
+  return oidc_account
+    ? "Their company account and any password stop working now, and they are signed out everywhere. You get a link with which they set up a new way to sign in."
+    : "Their password stops working now, and they are signed out everywhere. You get a link with which they choose a new one.";
+}
+
+/** @param {Schemas["Person"]} person */
+export async function createLink(person) {
+  const { id, name, has_password, oidc_account } = person;
   /** @type {Schemas["PasswordLink"] | undefined} */
   let link;
   async function submit() {
     link = await api.post("/v1/people/{id}/password-link", { path: { id } });
   }
-  if (has_password)
+  const title = `Reset ${name}’s ${oidc_account ? "sign-in" : "password"}?`;
+  if (has_password || oidc_account)
     await formDialog(
-      { title: `Reset ${name}’s password?`, action: "Reset", submit },
-      h(
-        "p",
-        {},
-        "Their password stops working now, and they are signed out everywhere. You get a link with which they choose a new one.",
-      ),
+      { title, action: "Reset", submit },
+      h("p", {}, resetEffect(person)),
     );
   else await submit();
   if (link) await showLink(link);
 }
 
 /** Resolves to whether the person was changed. @param {Schemas["Person"]} person */
-export function edit({ id, name, role }) {
+export function edit({ id, name, role, group }) {
   /** @param {Values} values */
   function submit(values) {
     // Sending an untouched role would undo another owner's change.
     const body = {
       name: values.name,
-      role: values.role === role ? undefined : roleIn(values),
+      role: group || values.role === role ? undefined : roleIn(values),
     };
     return api.patch("/v1/people/{id}", { path: { id }, body });
   }
@@ -84,8 +97,12 @@ export function edit({ id, name, role }) {
     field(
       "Role",
       // A role from a later release needs an option too, or saving would replace it.
-      select("role", { ...ROLES, [role]: ROLES[role] ?? role }, role),
-      "A new role signs them out. If they have not accepted their invitation yet, they need a new one.",
+      select("role", { ...ROLES, [role]: ROLES[role] ?? role }, role, {
+        disabled: Boolean(group),
+      }),
+      group
+        ? `It follows their group “${group}” at the identity provider.`
+        : "A new role signs them out. If they have not accepted their invitation yet, they need a new one.",
     ),
   );
 }

@@ -15,12 +15,14 @@ import {
   time,
 } from "../../lib/ui.js";
 import { revoke } from "../settings.js";
-import { createLink, edit, remove } from "./dialogs.js";
+import { createLink, edit, remove, resetLabel } from "./dialogs.js";
 
 /** @param {Schemas["Person"]} person */
-export function status({ removed_at, has_password }) {
+export function status({ removed_at, has_password, oidc_account }) {
   if (removed_at) return badge("Removed");
-  return has_password ? badge("Active", "good") : badge("Invited", "info");
+  return has_password || oidc_account
+    ? badge("Active", "good")
+    : badge("Invited", "info");
 }
 
 /** @param {View} view @param {string} id */
@@ -31,9 +33,7 @@ export async function personPage(view, id) {
   });
   const actions = !person.removed_at && [
     button("Edit", async () => (await edit(person)) && view.reload()),
-    button(person.has_password ? "Reset password" : "New link", () =>
-      createLink(person).then(view.reload),
-    ),
+    button(resetLabel(person), () => createLink(person).then(view.reload)),
     button("Remove", async () => (await remove(person)) && view.reload(), {
       kind: "danger",
     }),
@@ -50,7 +50,9 @@ export async function personPage(view, id) {
       facts({
         Email: person.email,
         Role: words(person.role),
-        Invited: time(person.created_at),
+        "Role from group": person.group,
+        "Company account": person.oidc_account?.subject,
+        [person.group ? "Joined" : "Invited"]: time(person.created_at),
         Removed: person.removed_at && time(person.removed_at),
         Activity:
           can("catalog:write") &&

@@ -60,8 +60,9 @@ pub(crate) struct CreatedKey {
 /// The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays valid when the
 /// key that created it is revoked, unless that key is revoked with `descendants=true`.
 ///
-/// A person must have entered their password in the last ten minutes. After they are removed or get another role or password, their keys
-/// and the descendants of those keys stay valid, but can no longer manage people or keys.
+/// A person must have signed in within the last ten minutes. After they are removed or get another role or password, their keys
+/// and the descendants of those keys stay valid, but can no longer manage people or keys. If their role comes from a group, their keys never
+/// can.
 #[utoipa::path(post, path = "/v1/keys", tag = "keys", request_body = KeyInput, responses(
     (status = 201, description = "The key", body = CreatedKey),
     ContentProblems,

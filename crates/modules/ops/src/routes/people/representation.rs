@@ -1,7 +1,7 @@
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_web::json::not_null;
-use stanchion_web::people::{PasswordLink, Person, Role};
+use stanchion_web::people::{Account, PasswordLink, Person, Role};
 use utoipa::ToSchema;
 
 use crate::creations::Creation;
@@ -45,12 +45,16 @@ pub(crate) struct PersonView {
     email: String,
     #[schema(value_type = Role)]
     role: String,
-    /// Whether the person can sign in; `false` until they use their invitation or reset link, and after their removal.
+    /// Whether the person has a password; `false` until they set one with their invitation or reset link, and after their removal.
     has_password: bool,
+    /// The account at the identity provider with which the person signs in.
+    oidc_account: Option<Account>,
+    /// The provider's group that granted the role at the person's last sign-in; `null` for an invited person.
+    group: Option<String>,
     /// Time of the invitation.
     #[schema(value_type = String, format = DateTime)]
     created_at: Timestamp,
-    /// Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line.
+    /// Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line and for a group.
     created_by: Option<String>,
     /// Time of removal.
     #[schema(value_type = Option<String>, format = DateTime)]
@@ -62,6 +66,8 @@ impl From<Person> for PersonView {
         Self {
             id: person.id,
             has_password: person.has_password(),
+            oidc_account: person.account,
+            group: person.group,
             name: person.name,
             email: person.email,
             role: person.role,

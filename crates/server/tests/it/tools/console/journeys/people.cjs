@@ -197,7 +197,7 @@ exports.confirmation = async (user) => {
   await user.press("Create invitation");
   await user.sees("enter your password again", user.dialog);
   await user.press("Cancel", user.dialog);
-  await user.sees("require a recent password", user.dialog);
+  await user.sees("require a recent sign-in", user.dialog);
   assert.equal((await user.api("GET", "/v1/people")).items.length, 1);
 
   await user.press("Create invitation");

@@ -1,0 +1,639 @@
+//! Signing in at an identity provider.
+
+mod provider;
+
+use std::collections::HashMap;
+
+use reqwest::{Method, RequestBuilder, Response};
+use serde_json::{Value, json};
+use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_testkit::assert_contains;
+use stanchion_web::auth::Scope;
+use stanchion_web::people::{People, SignInMethods};
+
+use super::shop::{Browser, PASSWORD, Shop, person};
+use crate::tokens::{Signer, base64_url, now};
+use crate::world::{
+    Fetch as _, FromWorld, Options, Pending as _, World, each, header, id_of, merged,
+};
+use provider::{Provider, parameters};
+
+on_both_databases! {
+    an_account_or_an_address_alone_grants_nothing
+    an_invitation_links_only_an_account_with_its_verified_address
+    a_role_follows_its_group_at_each_sign_in
+    a_removed_person_stays_out_until_they_are_invited_again
+    a_members_session_is_short_and_their_keys_manage_nothing
+    a_linked_owner_counts_as_an_owner_and_a_member_does_not
+    a_new_password_or_a_reset_unlinks_a_thiefs_account
+    only_a_recent_authentication_at_the_provider_grants_access
+    without_passwords_only_the_command_line_bridges_an_outage
+}
+
+/// A shop with a provider, and one server that accepts passwords and one that does not.
+struct Company {
+    shop: Shop,
+    without_passwords: Shop,
+    provider: Provider,
+    _database: World,
+}
+
+impl FromWorld for Company {
+    async fn from_world(database: World) -> Self {
+        let provider = Provider::start().await;
+        Self {
+            shop: server(&database, &provider, true, "").await,
+            without_passwords: server(&database, &provider, false, "").await,
+            provider,
+            _database: database,
+        }
+    }
+}
+
+async fn server(database: &World, provider: &Provider, passwords: bool, more: &str) -> Shop {
+    let settings = format!(
+        r#"[oidc]
+        issuer = "{}"
+        client_id = "stanchion"
+        client_secret = "a secret of more than thirty-two characters"
+        redirect_uri = "https://admin.shop.example/"
+        groups = [{{ name = "admins", role = "owner" }}, {{ name = "editors", role = "editor" }}]
+        {more}"#,
+        provider.issuer
+    );
+    let mut options = Options {
+        settings: settings.leak(),
+        ..Options::default()
+    };
+    options.auth.passwords = passwords;
+    Shop::from_world(World::over(&database.store.config().url, options).await).await
+}
+
+/// A sign-in that a browser has begun.
+struct Flow {
+    cookie: String,
+    query: HashMap<String, String>,
+}
+
+impl Flow {
+    fn request(shop: &Shop) -> RequestBuilder {
+        shop.world
+            .request(Method::POST, "/v1/oidc/start")
+            .json(&json!({"reauthenticate": false}))
+    }
+
+    async fn begin(shop: &Shop) -> Self {
+        let response = Self::request(shop).fetch().await;
+        let cookie = header(&response, "set-cookie")
+            .split(';')
+            .next()
+            .unwrap()
+            .to_owned();
+        let started: Value = response.json().await.unwrap();
+        Self {
+            cookie,
+            query: parameters(started["url"].as_str().unwrap()),
+        }
+    }
+
+    async fn finish(&self, shop: &Shop, body: &Value) -> Response {
+        shop.world
+            .request(Method::POST, "/v1/oidc/session")
+            .header("cookie", &self.cookie)
+            .json(body)
+            .fetch()
+            .await
+    }
+}
+
+/// Returns the claims about someone who is in these groups.
+fn account(name: &str, groups: &[&str]) -> Value {
+    json!({"sub": format!("id-of-{name}"), "name": name, "email": format!("{name}@shop.example"), "email_verified": true, "groups": groups})
+}
+
+impl Company {
+    fn claims(&self, flow: &Flow, account: &Value) -> Value {
+        let claims = json!({"iss": self.provider.issuer, "aud": "stanchion", "exp": now() + 600, "auth_time": now(), "nonce": flow.query["nonce"]});
+        merged(claims, account)
+    }
+
+    /// Lets the provider respond with this ID token, and returns what the browser passes on.
+    fn grant(&self, flow: &Flow, id_token: String) -> Value {
+        let code = "a code & more";
+        let grant = (code.to_owned(), flow.query["code_challenge"].clone());
+        self.provider
+            .change(|responses| _ = responses.grants.insert(grant, id_token));
+        json!({"code": code, "state": flow.query["state"]})
+    }
+
+    async fn authenticate(&self, account: &Value) -> (Flow, Value) {
+        let flow = Flow::begin(&self.shop).await;
+        let body = self.grant(
+            &flow,
+            self.provider.signer.sign(&self.claims(&flow, account)),
+        );
+        (flow, body)
+    }
+
+    /// Finishes on another server than the one on which it has begun.
+    async fn sign_in(&self, account: &Value) -> Response {
+        let (flow, body) = self.authenticate(account).await;
+        flow.finish(&self.without_passwords, &body).await
+    }
+
+    async fn browser(&self, account: &Value) -> Browser {
+        Browser::new(self.sign_in(account).await).await
+    }
+
+    async fn accept(&self, link: &Value, account: &Value) -> Response {
+        let (flow, body) = self.authenticate(account).await;
+        flow.finish(
+            &self.without_passwords,
+            &merged(body, &json!({"token": link["token"]})),
+        )
+        .await
+    }
+
+    async fn link(&self, browser: &Browser, account: &Value) -> Response {
+        let (flow, body) = self.authenticate(account).await;
+        let request = self.shop.request(browser, Method::POST, "/v1/oidc/link");
+        request
+            .header("cookie", flow.cookie)
+            .json(&body)
+            .fetch()
+            .await
+    }
+
+    fn as_admin(&self, method: Method, path: &str) -> RequestBuilder {
+        self.shop
+            .world
+            .request(method, path)
+            .bearer_auth(&self.shop.key)
+    }
+
+    /// Returns a link as `stanchion people sign-in-link` does.
+    async fn sign_in_link(&self, browser: &Browser) -> Value {
+        let world = &self.shop.world;
+        let ids = Ids::new(Clock::system(), Entropy::system());
+        let methods = SignInMethods {
+            passwords: false,
+            issuer: None,
+        };
+        let people = People::new(&world.store, ids, world.keys.clone(), methods);
+        let id = browser.path.rsplit('/').next().unwrap().parse().unwrap();
+        json!({"token": people.create_sign_in_link(id).await.unwrap().token.encode()})
+    }
+}
+
+async fn assert_forbidden(response: impl Future<Output = Response>, why: &str) {
+    let problem = response.refused(403, "forbidden").await;
+    assert_contains(problem["detail"].as_str().unwrap(), why);
+}
+
+async fn an_account_or_an_address_alone_grants_nothing(company: Company) {
+    let shop = &company.shop;
+    shop.join("ann", "owner").await;
+    shop.invite(&shop.key, "bob", "owner").created().await;
+    for name in ["stranger", "ann", "bob"] {
+        assert_forbidden(company.sign_in(&account(name, &["staff"])), "no access").await;
+    }
+    for name in ["ann", "bob"] {
+        assert_forbidden(
+            company.sign_in(&account(name, &["editors"])),
+            "already exists",
+        )
+        .await;
+    }
+    for verified in [json!(false), json!("false"), Value::Null] {
+        let unverified = merged(
+            account("ed", &["editors"]),
+            &json!({"email_verified": verified}),
+        );
+        assert_forbidden(company.sign_in(&unverified), "not verified").await;
+    }
+    let people = company
+        .as_admin(Method::GET, "/v1/people")
+        .read_json()
+        .await;
+    assert_eq!(each(&people["items"], "/oidc_account"), json!([null, null]));
+}
+
+async fn an_invitation_links_only_an_account_with_its_verified_address(company: Company) {
+    let shop = &company.shop;
+    let link = shop.invite(&shop.key, "wes", "warehouse").created().await;
+    let wes = account("wes", &["admins"]);
+    let unverified = merged(wes.clone(), &json!({"email_verified": false}));
+    assert_forbidden(company.accept(&link, &unverified), "not verified").await;
+    assert_forbidden(
+        company.accept(&link, &account("eve", &[])),
+        "another email address",
+    )
+    .await;
+    let at_microsoft = merged(
+        wes.clone(),
+        &json!({"email": "WES@shop.example", "email_verified": null, "xms_edov": true}),
+    );
+    company.accept(&link, &at_microsoft).created().await;
+    company.accept(&link, &wes).refused(404, "not-found").await;
+    shop.invite(&shop.key, "wes", "owner")
+        .invalid_at("/email")
+        .await;
+
+    // From now on only the subject counts, and the invited role is above the groups.
+    let married = merged(wes.clone(), &json!({"email": "wes.lee@shop.example"}));
+    let session = company.sign_in(&married).created().await;
+    assert_eq!(session["person"]["id"], link["person"]["id"]);
+    assert_eq!(session["person"]["role"], "warehouse");
+    let successor = merged(wes.clone(), &json!({"sub": "another"}));
+    assert_forbidden(company.sign_in(&successor), "already exists").await;
+
+    let other = Provider::start().await;
+    let moved = server(&shop.world, &other, true, "").await;
+    let company = Company {
+        shop: moved,
+        provider: other,
+        ..company
+    };
+    let (flow, body) = company
+        .authenticate(&merged(wes, &json!({"groups": []})))
+        .await;
+    assert_forbidden(flow.finish(&company.shop, &body), "no access").await;
+}
+
+async fn a_role_follows_its_group_at_each_sign_in(company: Company) {
+    let shop = &company.shop;
+    let owner = company
+        .browser(&account("max", &["editors", "admins"]))
+        .await;
+    let people = |browser| shop.request(browser, Method::GET, "/v1/people").status();
+    assert_eq!(people(&owner).await, 200);
+    let editor = company.browser(&account("max", &["editors"])).await;
+    assert_eq!(editor.path, owner.path);
+    assert_eq!(people(&owner).await, 401);
+    assert_eq!(people(&editor).await, 403);
+
+    let promote = company
+        .as_admin(Method::PATCH, &editor.path)
+        .json(&json!({"role": "owner"}));
+    assert_forbidden(promote.fetch(), "follows their group").await;
+    assert_forbidden(
+        company.link(&editor, &account("private", &[])),
+        "follows their group",
+    )
+    .await;
+    assert_forbidden(company.sign_in(&account("max", &[])), "no access").await;
+    assert!(!shop.is_signed_in(&editor).await);
+
+    // Neither a password nor a link gets around the group.
+    let reset = company.as_admin(Method::POST, &format!("{}/password-link", editor.path));
+    let link = reset.fetch().created().await;
+    assert_forbidden(shop.use_link(&link, PASSWORD), "follows their group").await;
+    assert_forbidden(company.accept(&link, &account("max", &[])), "no access").await;
+    assert_eq!(
+        company.browser(&account("max", &["editors"])).await.path,
+        owner.path
+    );
+}
+
+async fn a_removed_person_stays_out_until_they_are_invited_again(company: Company) {
+    let shop = &company.shop;
+    let max = account("max", &["admins"]);
+    let member = company.browser(&max).await;
+    let never_linked = shop.join("ed", "editor").await;
+    for browser in [&member, &never_linked] {
+        company
+            .as_admin(Method::DELETE, &browser.path)
+            .fetch()
+            .ok()
+            .await;
+    }
+    assert!(!shop.is_signed_in(&member).await);
+    let renamed = merged(max.clone(), &json!({"email": "new@shop.example"}));
+    for account in [&max, &renamed, &account("ed", &["editors"])] {
+        assert_forbidden(company.sign_in(account), "no access").await;
+    }
+    let link = shop.invite(&shop.key, "max", "viewer").created().await;
+    company.accept(&link, &max).created().await;
+    assert_eq!(
+        company.sign_in(&max).created().await["person"]["role"],
+        "viewer"
+    );
+}
+
+async fn a_members_session_is_short_and_their_keys_manage_nothing(company: Company) {
+    let shop = &company.shop;
+    let link = shop.invite(&shop.key, "ann", "owner").created().await;
+    let invited = Browser::new(company.accept(&link, &account("ann", &[])).await).await;
+    let member = company.browser(&account("max", &["admins"])).await;
+    for (browser, name, expected) in [(&invited, "a", 201), (&member, "b", 403)] {
+        let body = json!({"name": "script", "scopes": Scope::ALL.map(Scope::as_str)});
+        let created = shop
+            .request(browser, Method::POST, "/v1/keys")
+            .json(&body)
+            .fetch()
+            .created()
+            .await;
+        let key = created["key"].as_str().unwrap();
+        assert_eq!(shop.world.get_as(key, "/v1/locations").status().await, 200);
+        assert_eq!(shop.invite(key, name, "owner").await.status(), expected);
+        assert_eq!(
+            shop.world
+                .post_as(key, "/v1/keys")
+                .json(&body)
+                .status()
+                .await,
+            expected
+        );
+        assert_eq!(
+            shop.request(browser, Method::POST, "/v1/session/extend")
+                .status()
+                .await,
+            204
+        );
+    }
+    shop.pass_hours(1).await;
+    assert!(shop.is_signed_in(&invited).await);
+    assert!(!shop.is_signed_in(&member).await);
+}
+
+async fn a_linked_owner_counts_as_an_owner_and_a_member_does_not(company: Company) {
+    let strict = &company.without_passwords;
+    let ann = company.shop.join("ann", "owner").await;
+    let bob = company.shop.join("bob", "owner").await;
+    company.browser(&account("max", &["admins"])).await;
+    let private = account("ann.at.work", &[]);
+    let linked = company.link(&ann, &private).ok().await;
+    assert_eq!(linked["oidc_account"]["subject"], "id-of-ann.at.work");
+    assert_eq!(company.browser(&private).await.path, ann.path);
+    assert_forbidden(company.link(&bob, &private), "another person").await;
+
+    // Bob has only a password, which this server does not accept.
+    let remove = |browser: &Browser| {
+        strict
+            .world
+            .request(Method::DELETE, &browser.path)
+            .bearer_auth(&strict.key)
+            .fetch()
+    };
+    remove(&ann).refused(409, "last-owner").await;
+    company.link(&bob, &account("bob", &[])).ok().await;
+    remove(&ann).ok().await;
+    remove(&bob).refused(409, "last-owner").await;
+}
+
+async fn a_new_password_or_a_reset_unlinks_a_thiefs_account(company: Company) {
+    let shop = &company.shop;
+    let thief = account("thief", &[]);
+    let ed = shop.join("ed", "editor").await;
+    company.link(&ed, &thief).ok().await;
+    let change = json!({"email": "ed@shop.example", "password": PASSWORD, "new_password": "walnut comet harbor"});
+    let ed = Browser::new(
+        shop.world
+            .request(Method::POST, "/v1/session")
+            .json(&change)
+            .fetch()
+            .await,
+    )
+    .await;
+    assert_forbidden(company.sign_in(&thief), "no access").await;
+
+    shop.pass_hours(1).await;
+    company
+        .link(&ed, &thief)
+        .refused(403, "reauthentication-required")
+        .await;
+    let ed = Browser::new(shop.sign_in("ed", "walnut comet harbor").fetch().await).await;
+    company.link(&ed, &thief).ok().await;
+    let stolen = company.browser(&thief).await;
+    company
+        .as_admin(Method::POST, &format!("{}/password-link", ed.path))
+        .fetch()
+        .created()
+        .await;
+    assert!(!shop.is_signed_in(&stolen).await);
+    assert_forbidden(company.sign_in(&thief), "no access").await;
+}
+
+async fn only_a_recent_authentication_at_the_provider_grants_access(company: Company) {
+    let shop = &company.shop;
+    let since = |time: Value| merged(account("max", &["admins"]), &json!({"auth_time": time}));
+    let invite = |browser: &Browser, name| {
+        shop.request(browser, Method::POST, "/v1/people")
+            .json(&person(name, "viewer"))
+            .fetch()
+    };
+    let remembered = company.browser(&since(json!(now() - 3_600))).await;
+    invite(&remembered, "vic")
+        .refused(403, "reauthentication-required")
+        .await;
+    invite(&company.browser(&since(json!(now()))).await, "vic")
+        .created()
+        .await;
+    for time in [json!(now() - 13 * 3_600), Value::Null] {
+        assert_forbidden(company.sign_in(&since(time)), "recent authentication").await;
+    }
+
+    let lenient = server(
+        &shop.world,
+        &company.provider,
+        true,
+        "require_auth_time = false",
+    )
+    .await;
+    let (flow, body) = company.authenticate(&since(Value::Null)).await;
+    invite(
+        &Browser::new(flow.finish(&lenient, &body).await).await,
+        "val",
+    )
+    .created()
+    .await;
+}
+
+async fn without_passwords_only_the_command_line_bridges_an_outage(company: Company) {
+    let shop = &company.without_passwords;
+    let ann = company.shop.join("ann", "owner").await;
+    company.link(&ann, &account("ann", &[])).ok().await;
+    assert_forbidden(shop.sign_in("ann", PASSWORD).fetch(), "turned off").await;
+    let invitation = shop.invite(&shop.key, "bob", "owner").created().await;
+    assert_forbidden(shop.use_link(&invitation, PASSWORD), "turned off").await;
+    let open = |link: &Value| {
+        shop.world
+            .request(Method::POST, "/v1/session/link")
+            .json(&json!({"token": link["token"]}))
+            .fetch()
+    };
+    open(&invitation).refused(404, "not-found").await;
+
+    let member = company.browser(&account("max", &["admins"])).await;
+    company
+        .provider
+        .change(|responses| responses.is_down = true);
+    // More attempts than a network may get wrong.
+    for _ in 0..12 {
+        company
+            .sign_in(&account("ann", &[]))
+            .refused(503, "unavailable")
+            .await;
+    }
+    assert!(shop.is_signed_in(&member).await);
+    let link = company.sign_in_link(&ann).await;
+    let bridged = Browser::new(open(&link).await).await;
+    open(&link).refused(404, "not-found").await;
+    assert!(shop.is_signed_in(&ann).await);
+    let unused = company.sign_in_link(&member).await;
+    shop.pass_hours(1).await;
+    open(&unused).refused(404, "not-found").await;
+    assert!(shop.is_signed_in(&bridged).await);
+    assert!(!shop.is_signed_in(&member).await);
+
+    company
+        .provider
+        .change(|responses| responses.is_down = false);
+    assert_eq!(company.browser(&account("ann", &[])).await.path, ann.path);
+}
+
+#[tokio::test]
+async fn a_forged_token_or_that_of_another_client_is_refused() {
+    let company = Company::from_world(World::start().await).await;
+    let max = account("max", &["admins"]);
+    let flow = Flow::begin(&company.shop).await;
+    let claims = company.claims(&flow, &max);
+    let signed = |changes: Value| {
+        company
+            .provider
+            .signer
+            .sign(&merged(claims.clone(), &changes))
+    };
+    let unsigned = [json!({"alg": "none"}), claims.clone()]
+        .map(|part| base64_url(part.to_string().as_bytes()));
+    for token in [
+        Signer::ec("provider").sign(&claims),
+        format!("{}.", unsigned.join(".")),
+        signed(json!({"iss": "https://evil.example"})),
+        signed(json!({"aud": "wiki"})),
+        signed(json!({"aud": ["stanchion", "wiki"]})),
+        signed(json!({"azp": "wiki"})),
+        signed(json!({"exp": now() - 60})),
+        signed(json!({"nonce": "of an earlier sign-in"})),
+        signed(json!({"nonce": null})),
+    ] {
+        let body = company.grant(&flow, token);
+        assert_forbidden(flow.finish(&company.shop, &body), "start again").await;
+    }
+    let body = company.grant(&flow, signed(json!({})));
+    flow.finish(&company.shop, &body).created().await;
+    assert_forbidden(flow.finish(&company.shop, &body), "already used").await;
+    flow.finish(&company.shop, &body)
+        .refused(429, "quota-exceeded")
+        .await;
+}
+
+#[tokio::test]
+async fn a_response_works_only_in_the_browser_that_has_asked_for_it() {
+    let company = Company::from_world(World::start().await).await;
+    let shop = &company.shop;
+    let (attacker, response) = company.authenticate(&account("max", &["editors"])).await;
+    let victim = Flow::begin(shop).await;
+    let with_state = merged(response.clone(), &json!({"state": victim.query["state"]}));
+    for body in [&response, &with_state] {
+        assert_forbidden(victim.finish(shop, body), "start again").await;
+    }
+    let finish = || {
+        shop.world
+            .request(Method::POST, "/v1/oidc/session")
+            .json(&response)
+    };
+    assert_forbidden(finish().fetch(), "start again").await;
+    for request in [
+        finish().header("cookie", &attacker.cookie),
+        Flow::request(shop),
+    ] {
+        assert_forbidden(
+            request.header("sec-fetch-site", "same-site").fetch(),
+            "own pages",
+        )
+        .await;
+    }
+    attacker.finish(shop, &response).created().await;
+
+    let misled = Flow::request(shop)
+        .header("host", "evil.example")
+        .header("x-forwarded-host", "evil.example");
+    let started = misled.fetch().ok().await;
+    assert_eq!(
+        parameters(started["url"].as_str().unwrap())["redirect_uri"],
+        "https://admin.shop.example/"
+    );
+}
+
+#[tokio::test]
+async fn missing_claims_come_only_from_the_same_accounts_userinfo() {
+    let company = Company::from_world(World::start().await).await;
+    let bare = json!({"sub": "id-of-max"});
+    company
+        .provider
+        .change(|responses| responses.userinfo = account("ann", &["admins"]));
+    assert_forbidden(company.sign_in(&bare), "start again").await;
+    company
+        .provider
+        .change(|responses| responses.userinfo = account("max", &["editors"]));
+    let other_address = json!({"sub": "id-of-max", "email": "ann@shop.example"});
+    assert_forbidden(company.sign_in(&other_address), "not verified").await;
+    let session = company.sign_in(&bare).created().await;
+    assert_eq!(session["person"]["email"], "max@shop.example");
+
+    // A broken endpoint says nothing about the person's groups.
+    let member = company.browser(&bare).await;
+    assert_eq!(
+        member.path,
+        format!("/v1/people/{}", id_of(&session["person"]))
+    );
+    company
+        .provider
+        .change(|responses| responses.userinfo = Value::Null);
+    company.sign_in(&bare).refused(503, "unavailable").await;
+    assert!(company.shop.is_signed_in(&member).await);
+}
+
+#[tokio::test]
+async fn an_unsafe_discovery_document_is_refused_until_it_is_repaired() {
+    let company = Company::from_world(World::start().await).await;
+    for (field, value) in [
+        ("issuer", "https://evil.example"),
+        ("authorization_endpoint", "javascript:alert(1)"),
+        ("token_endpoint", "http://evil.example/token"),
+        ("jwks_uri", "/etc/passwd"),
+    ] {
+        let mut other = json!(value);
+        let mut swap = || {
+            company
+                .provider
+                .change(|responses| std::mem::swap(&mut responses.metadata[field], &mut other));
+        };
+        swap();
+        Flow::request(&company.shop)
+            .fetch()
+            .refused(503, "unavailable")
+            .await;
+        swap();
+    }
+    company
+        .sign_in(&account("max", &["editors"]))
+        .created()
+        .await;
+}
+
+#[tokio::test]
+async fn the_demos_key_cannot_link_an_account() {
+    let company = Company::from_world(World::start().await).await;
+    let shop = &company.shop;
+    let link = shop
+        .invite(&shop.temporary_key().await, "max", "owner")
+        .created()
+        .await;
+    let (flow, body) = company.authenticate(&account("max", &[])).await;
+    let body = merged(body, &json!({"token": link["token"]}));
+    assert_forbidden(flow.finish(shop, &body), "demo").await;
+    let max = Browser::new(shop.use_link(&link, PASSWORD).await).await;
+    assert_forbidden(company.link(&max, &account("max", &[])), "demo").await;
+}

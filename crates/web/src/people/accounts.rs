@@ -1,0 +1,192 @@
+//! People who sign in at an identity provider.
+//!
+//! A person is found by issuer and subject. At many providers anyone can choose their own email address, so an address never lets anyone
+//! in. It can only keep someone out: an invitation is refused for another address, and a group adds no one whose address we already know.
+
+use std::time::Duration;
+
+use stanchion_store::Tx;
+
+use super::model::{self, Account, Browser, NewPerson, PeopleError, Person, Session};
+use super::{People, Proof, entry, normalize_email, rows};
+use crate::audit::{Action, Actor, Entry};
+use crate::auth::oidc::GroupRole;
+use crate::caller::{Caller, Identity};
+use crate::secret::Secret;
+
+/// What the provider has confirmed about someone who is signing in.
+#[derive(Debug)]
+pub struct Assertion {
+    pub(crate) account: Account,
+    pub(crate) name: Option<String>,
+    pub(crate) verified_email: Option<String>,
+    /// The first configured group of which they are a member.
+    pub(crate) group: Option<GroupRole>,
+    /// Time since the provider has asked for their credentials.
+    pub(crate) age: Duration,
+}
+
+impl Assertion {
+    /// Returns the account's id at the provider.
+    pub fn subject(&self) -> &str {
+        &self.account.subject
+    }
+}
+
+impl People {
+    /// Starts a session for the person whom the provider has confirmed. With the token of their link, it first links their account.
+    pub async fn sign_in_with_provider(
+        &self,
+        assertion: Assertion,
+        invitation: Option<&Secret>,
+        browser: &Browser,
+    ) -> Result<Session, PeopleError> {
+        let mut tx = rows::lock(&self.store).await?;
+        let mut entries = Vec::new();
+        let mut person = if let Some(token) = invitation {
+            let person = self.accept_invitation(&mut tx, token, &assertion).await?;
+            entries.push(linked(person.as_actor(browser), &person));
+            person
+        } else if let Some(person) = rows::find_by_account(&mut tx, &assertion.account).await? {
+            person
+        } else {
+            let person = self.add_member(&mut tx, &assertion).await?;
+            entries.push(linked(person.as_actor(browser), &person));
+            person
+        };
+        let mut ended = Vec::new();
+        if person.group.is_some() {
+            let Some(group) = assertion.group else {
+                self.shut_out(tx, &person, entries, browser).await?;
+                return Err(PeopleError::NoAccess);
+            };
+            if person.role != group.role.as_str() {
+                ended = rows::end_access(&mut tx, person.id).await?;
+                rows::set_role(&mut tx, person.id, group.role, None).await?;
+                let previous = std::mem::replace(&mut person.role, group.role.as_str().to_owned());
+                let updated = entry(person.as_actor(browser), Action::PersonUpdated, &person)
+                    .detail("role", group.role.as_str())
+                    .detail("previous_role", previous)
+                    .detail("group", group.name.as_str());
+                entries.push(updated);
+            }
+            person.group = Some(group.name);
+            rows::update(&mut tx, &person).await?;
+        }
+        let proof = Proof::Provider { age: assertion.age };
+        let session = self
+            .add_session(&mut tx, person, proof, browser, &mut ended)
+            .await?;
+        entries.push(proof.entry(&session.person, browser));
+        self.commit(tx, entries, &ended).await?;
+        Ok(session)
+    }
+
+    /// Links the caller's own person to an account, instead of any previous one. Their password stays.
+    pub async fn link_account(
+        &self,
+        assertion: Assertion,
+        by: &Caller,
+    ) -> Result<Person, PeopleError> {
+        let Identity::Person(id) = by.identity else {
+            return Err(PeopleError::NotFound);
+        };
+        let (mut tx, mut person) = self.begin_change(id, Some(by)).await?;
+        if person.group.is_some() {
+            return Err(PeopleError::ManagedByGroup);
+        }
+        link(&mut tx, &mut person, &assertion.account).await?;
+        self.commit(tx, [linked(by.into(), &person)], &[]).await?;
+        Ok(person)
+    }
+
+    /// Uses up a link. It must come with its person's address, or a forwarded link would bring in an account from outside the company.
+    async fn accept_invitation(
+        &self,
+        tx: &mut Tx,
+        token: &Secret,
+        assertion: &Assertion,
+    ) -> Result<Person, PeopleError> {
+        let mut person = rows::find_one(tx, rows::by_link(self.keys.hash(&token.0), false))
+            .await?
+            .ok_or(PeopleError::InvalidLink)?;
+        if verified_email(assertion)? != person.email {
+            return Err(PeopleError::OtherEmail);
+        }
+        link(tx, &mut person, &assertion.account).await?;
+        rows::delete_link(tx, person.id).await?;
+        Ok(person)
+    }
+
+    /// Adds a group's member at their first sign-in.
+    async fn add_member(&self, tx: &mut Tx, assertion: &Assertion) -> Result<Person, PeopleError> {
+        let group = assertion.group.as_ref().ok_or(PeopleError::NoAccess)?;
+        let email = verified_email(assertion)?;
+        if rows::was_removed(tx, &assertion.account, email.clone()).await? {
+            return Err(PeopleError::NoAccess);
+        }
+        let name = assertion
+            .name
+            .clone()
+            .filter(|name| model::is_name(name))
+            .unwrap_or_else(|| email.chars().take(model::MAX_NAME_CHARS).collect());
+        let new = NewPerson {
+            name,
+            email,
+            role: group.role,
+        };
+        let mut person = rows::insert(tx, self.ids.next(), new, None)
+            .await?
+            .ok_or(PeopleError::NotLinked)?;
+        person.group = Some(group.name.clone());
+        link(tx, &mut person, &assertion.account).await?;
+        Ok(person)
+    }
+
+    /// Ends the sessions and links of someone who has left their group. The person stays, because they may join it again.
+    async fn shut_out(
+        &self,
+        mut tx: Tx,
+        person: &Person,
+        mut entries: Vec<Entry>,
+        browser: &Browser,
+    ) -> Result<(), PeopleError> {
+        let ended = rows::end_access(&mut tx, person.id).await?;
+        if !ended.is_empty() {
+            let entry = entry(person.as_actor(browser), Action::SessionEnded, person);
+            entries.push(entry.detail("left_group", person.group.clone()));
+        }
+        Ok(self.commit(tx, entries, &ended).await?)
+    }
+}
+
+async fn link(tx: &mut Tx, person: &mut Person, account: &Account) -> Result<(), PeopleError> {
+    // The account would outlast the demo's temporary API key.
+    if person.process_tag.is_some() {
+        return Err(PeopleError::TemporaryCaller);
+    }
+    let holder = rows::find_by_account(tx, account).await?;
+    if holder.is_some_and(|holder| holder.id != person.id) {
+        return Err(PeopleError::AccountTaken);
+    }
+    person.account = Some(account.clone());
+    Ok(rows::update(tx, person).await?)
+}
+
+fn verified_email(assertion: &Assertion) -> Result<String, PeopleError> {
+    assertion
+        .verified_email
+        .as_deref()
+        .map(normalize_email)
+        .filter(|email| model::is_email(email))
+        .ok_or(PeopleError::UnverifiedEmail)
+}
+
+fn linked(actor: Actor, person: &Person) -> Entry {
+    let account = person.account.as_ref();
+    entry(actor, Action::PersonLinked, person)
+        .detail("issuer", account.map(|account| account.issuer.as_str()))
+        .detail("subject", account.map(|account| account.subject.as_str()))
+        .detail("role", person.role.as_str())
+        .detail("group", person.group.as_deref())
+}
