@@ -24,7 +24,7 @@ use crate::query::{Query, Row};
 /// | `id {in SELECT …}` | `id = ANY (ARRAY(SELECT …))` | `id IN (SELECT …)` |
 ///
 /// `= ANY` is always a lookup in an index. With `IN`, a plan that was made while the table was small could join it by reading all its
-/// rows, and a prepared statement keeps that plan while an import fills the table.
+/// rows, and a prepared statement keeps that plan while an import fills the table. It could also run the subquery again for each of them.
 ///
 /// `sku {in texts $1}` and `id {in ids $1}` look for a value in a JSON array. `{numbers $1}` turns a JSON object into a table with the
 /// columns `id` and `number`.

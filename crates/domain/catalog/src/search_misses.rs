@@ -108,3 +108,30 @@ fn read_miss(row: &Row<'_>) -> Result<SearchMiss, StoreError> {
         last_counted_at: row.time("last_counted_at")?,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use stanchion_store::query::for_postgres;
+    use stanchion_testkit::{Plan, Postgres};
+
+    use super::*;
+    use crate::plans;
+
+    /// A join would be quadratic after a flood, because PostgreSQL chooses a nested loop for a table that it believes to be nearly empty.
+    #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
+    async fn pruning_selects_its_rows_only_once() {
+        let database = Postgres::shared().await.empty_database().await;
+        plans::open(database.url()).await;
+        database.disable_sequential_scans().await;
+        for sql in [PRUNE.original, PRUNE.in_locale] {
+            // The server sends the type of a duration with its value.
+            let (before, after) = for_postgres(sql).split_once("now() - $").unwrap();
+            let (number, after) = after.split_at(1);
+            let typed = format!("{before}now() - ${number}::interval{after}");
+            let plan = database.plan(&typed, Plan::Generic).await;
+            assert!(plan.contains("InitPlan"), "{plan}");
+            assert!(!plan.contains("Nested Loop"), "{plan}");
+        }
+    }
+}

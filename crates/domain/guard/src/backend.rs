@@ -112,10 +112,10 @@ pub(crate) async fn register(
         .bind(to_json(applied))
         .bind_duration(lifetime);
     register.execute(store).await?;
-    let expire = "DELETE FROM stanchion_guard.servers WHERE name IN (
-        SELECT name FROM stanchion_guard.servers WHERE expires_at <= now()
+    let expire = "DELETE FROM stanchion_guard.servers WHERE name {in SELECT name
+        FROM stanchion_guard.servers WHERE expires_at <= now()
         FOR UPDATE SKIP LOCKED --? postgres
-    )";
+    }";
     query("guard_expire", expire).execute(store).await
 }
 

@@ -71,10 +71,10 @@ impl Registration {
         let renew = Query::new("limit_servers", renew).bind(self.id);
         renew.execute(&self.store).await?;
         // Rows that another client has locked are skipped, because they must not delay the renewal.
-        let expire = "DELETE FROM stanchion_limiter.servers WHERE id IN (
-            SELECT id FROM stanchion_limiter.servers WHERE seen_at < now() - $1
+        let expire = "DELETE FROM stanchion_limiter.servers WHERE id {in SELECT id
+            FROM stanchion_limiter.servers WHERE seen_at < now() - $1
             FOR UPDATE SKIP LOCKED --? postgres
-        )";
+        }";
         let expire = Query::new("limit_servers_expire", expire).bind_duration(EXPIRY);
         expire.execute(&self.store).await?;
         let servers = self.count_servers().await?;

@@ -171,11 +171,11 @@ impl Webhook {
         let gap = self.spec.encoder.gap(incarnation, self.clock().now());
         self.insert_failed(&gap, "not sent yet").await?;
         // Nothing is deleted unless the gap is stored and still undelivered.
-        let sql = "DELETE FROM stanchion_events.failed_events WHERE name = $1 AND event_id IN (
-                SELECT event_id FROM stanchion_events.failed_events WHERE name = $1 AND ($3 OR retry_at IS NULL)
+        let sql = "DELETE FROM stanchion_events.failed_events WHERE name = $1 AND event_id {in SELECT event_id
+                FROM stanchion_events.failed_events WHERE name = $1 AND ($3 OR retry_at IS NULL)
                     AND failed_at < (SELECT failed_at FROM stanchion_events.failed_events WHERE name = $1 AND event_id = $2)
                 LIMIT $4
-            ) RETURNING name";
+            } RETURNING name";
         tracing::warn!(
             webhook = self.row.name,
             is_full,
@@ -252,10 +252,10 @@ fn pause(earlier_retries: i64) -> Option<Duration> {
 
 /// Makes all failed events of a webhook due, with another day of retries.
 pub(super) async fn restart_retries(store: &Store, name: &str) -> Result<(), StoreError> {
-    let sql = "UPDATE stanchion_events.failed_events SET retries = 0, retry_at = now() WHERE name = $1 AND event_id IN (
-            SELECT event_id FROM stanchion_events.failed_events WHERE name = $1 AND event_id > $2 AND (retries > 0 OR retry_at > now())
+    let sql = "UPDATE stanchion_events.failed_events SET retries = 0, retry_at = now() WHERE name = $1 AND event_id {in SELECT event_id
+            FROM stanchion_events.failed_events WHERE name = $1 AND event_id > $2 AND (retries > 0 OR retry_at > now())
             ORDER BY event_id LIMIT $3
-        ) RETURNING event_id";
+        } RETURNING event_id";
     let mut cursor = Some(String::new());
     while let Some(after) = cursor {
         let restart = Query::new("failed_event_restart", sql)
