@@ -1,16 +1,18 @@
 //! An outsider's attacks on the sign-in.
 
+use std::cell::Cell;
+
 use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder};
 use serde_json::json;
-use stanchion_testkit::{assert_contains, assert_lacks};
+use stanchion_testkit::{assert_contains, assert_lacks, eventually};
 use stanchion_web::Secret;
 use stanchion_web::auth::ApiKey;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use super::shop::{PASSWORD, Shop};
-use crate::world::{Fetch as _, FromWorld as _, Pending as _, World, header};
+use crate::world::{Fetch as _, FromWorld as _, Pending as _, SOON, World, header};
 
 /// Starts a server behind a proxy, with an API that every origin may call.
 async fn start() -> Shop {
@@ -66,21 +68,31 @@ async fn a_failed_sign_in_does_not_reveal_whether_the_account_exists() {
         .await;
 }
 
+/// Repeats an attempt while it gets 503, which checks no password. That happens if the queue is full, and if the limiter's database takes
+/// more than a second on a busy machine.
+async fn decided_status_from(host: u8, request: RequestBuilder) -> u16 {
+    let status = Cell::new(503);
+    eventually("the attempt is decided", 6 * SOON, || async {
+        status.set(status_from(host, request.try_clone().unwrap()).await);
+        status.get() != 503
+    })
+    .await;
+    status.get()
+}
+
 #[tokio::test]
 async fn parallel_guesses_use_up_only_their_own_network() {
     let shop = start().await;
     shop.join("ann", "owner").await;
-    let mut statuses = Vec::new();
-    // A guess that finds the queue full gets 503 and costs no token, so one wave is not enough.
-    for _ in 0..2 {
-        let wave = (0..40).map(|_| status_from(1, shop.sign_in("ann", "guess")));
-        statuses.extend(join_all(wave).await);
-    }
-    let checked = statuses.iter().filter(|status| **status == 401).count();
-    assert!(checked <= 10 && statuses.contains(&429), "{statuses:?}");
-    assert_eq!(status_from(1, shop.sign_in("ann", PASSWORD)).await, 429);
-    assert_eq!(status_from(1, shop.sign_in("nobody", "guess")).await, 429);
-    assert_eq!(status_from(2, shop.sign_in("ann", PASSWORD)).await, 201);
+    let attempt = |host, name, password| decided_status_from(host, shop.sign_in(name, password));
+    // These would also use up the account's 30 attempts, if the refused ones counted there.
+    let statuses = join_all((0..40).map(|_| attempt(1, "ann", "guess"))).await;
+    let count = |wanted| statuses.iter().filter(|status| **status == wanted).count();
+    assert!(count(401) <= 10, "{statuses:?}");
+    assert_eq!(count(401) + count(429), 40, "{statuses:?}");
+    assert_eq!(attempt(1, "ann", PASSWORD).await, 429);
+    assert_eq!(attempt(1, "nobody", "guess").await, 429);
+    assert_eq!(attempt(2, "ann", PASSWORD).await, 201);
 }
 
 #[tokio::test]
