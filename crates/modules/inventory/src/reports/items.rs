@@ -214,7 +214,7 @@ pub(crate) struct StockTotals {
 impl StockTotals {
     #[expect(
         clippy::cast_possible_truncation,
-        reason = "the sum is a whole number, and the cast saturates"
+        reason = "the sum is an integer, and the cast saturates"
     )]
     pub(super) fn read(row: &Row<'_>) -> Result<Self, StoreError> {
         Ok(Self {

@@ -42,7 +42,7 @@ function salesChart(report, field) {
       unit: "units",
       points,
       total: report[field],
-      // The middle of the scale must be a whole number of units.
+      // The middle of the scale must be an integer.
       top: highest + (highest % 2),
     },
     {
