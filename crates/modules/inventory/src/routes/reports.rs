@@ -73,7 +73,7 @@ struct Listing {
     part: Part,
     format: Format,
     cursors: Cursors,
-    /// Keeps the cursor of one report from being used for another.
+    /// Keeps a cursor from being used for another report, or with other filters.
     fingerprint: [u8; 16],
 }
 
@@ -85,11 +85,11 @@ struct Paging {
 }
 
 impl Listing {
-    /// Checks the parameters. `report` is the first letter of the report's name.
+    /// Checks the parameters. `selection` has the report's name and its filters.
     async fn new(
         inventory: &Inventory,
         caller: &Caller,
-        report: u8,
+        selection: &str,
         paging: Paging,
     ) -> Result<Self, Problem> {
         let limit = match paging.format {
@@ -102,7 +102,9 @@ impl Listing {
         };
         let store = &inventory.shop.host().store;
         let cursors = Cursors::new(store.instance().derive_key(CURSOR_CONTEXT));
-        let fingerprint = [report; 16];
+        let mut fingerprint = [0; 16];
+        let hash = blake3::hash(selection.as_bytes());
+        fingerprint.copy_from_slice(&hash.as_bytes()[..16]);
         let progress = progress(inventory).await?;
         let after = match paging.cursor {
             Some(text) => cursors

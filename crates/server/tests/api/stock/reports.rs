@@ -421,6 +421,17 @@ async fn the_quantity_to_reorder_follows_the_formula(shop: Shop) {
     assert_eq!(each(items, "/days_left"), json!([0.0, 1.5]));
     let skus = shop.list_field("/v1/reports/reorder?days=1", "sku").await;
     assert_eq!(skus, json!(["VASE"]));
+
+    let first = shop.report("reorder?days=10&limit=1").await;
+    let cursor = first["next_cursor"].as_str().unwrap();
+    let second = shop
+        .report(&format!("reorder?days=10&cursor={cursor}"))
+        .await;
+    assert_eq!(each(&second["items"], "/sku"), json!(["LAMP"]));
+    for other in ["reorder?days=11", "unsold?days=10"] {
+        let path = format!("/v1/reports/{other}&cursor={cursor}");
+        shop.get(&path).refused(400, "invalid-cursor").await;
+    }
     let file = shop.get("/v1/reports/reorder?days=1&format=csv").await;
     let file = file.text().await.unwrap();
     assert_eq!(

@@ -146,7 +146,8 @@ pub(crate) async fn get_best_sellers_report(
         limit: query.limit,
         cursor: query.cursor,
     };
-    let listing = Listing::new(&inventory, &caller, b'b', paging).await?;
+    let selection = format!("best-sellers {:?} {:?}", query.days, query.to);
+    let listing = Listing::new(&inventory, &caller, &selection, paging).await?;
     let today = listing.progress.calendar.day_of(listing.part.after.now);
     let days = range(query.days, query.to.unwrap_or(today))?;
     let listed = inventory.reports.best_sellers(&listing.part, days).await;
@@ -200,7 +201,8 @@ pub(crate) async fn get_unsold_report(
         limit: query.limit,
         cursor: query.cursor,
     };
-    let listing = Listing::new(&inventory, &caller, b'u', paging).await?;
+    let selection = format!("unsold {days}");
+    let listing = Listing::new(&inventory, &caller, &selection, paging).await?;
     let calendar = &listing.progress.calendar;
     let listed = inventory
         .reports

@@ -69,7 +69,8 @@ pub(crate) async fn get_stock_value_report(
         limit: query.limit,
         cursor: query.cursor,
     };
-    let listing = Listing::new(&inventory, &caller, b's', paging).await?;
+    let selection = format!("stock-value {}", query.without_cost);
+    let listing = Listing::new(&inventory, &caller, &selection, paging).await?;
     let reports = &inventory.reports;
     let currency = inventory.shop.catalog().currency().await;
     let currency = currency.map_err(to_problem)?;
@@ -134,7 +135,8 @@ pub(crate) async fn get_reorder_report(
         limit: query.limit,
         cursor: query.cursor,
     };
-    let listing = Listing::new(&inventory, &caller, b'r', paging).await?;
+    let selection = format!("reorder {days}");
+    let listing = Listing::new(&inventory, &caller, &selection, paging).await?;
     let calendar = &listing.progress.calendar;
     let listed = inventory
         .reports
