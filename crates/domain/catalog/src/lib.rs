@@ -68,6 +68,7 @@ pub use query::{
 };
 pub use search_misses::{MissCount, SearchMiss};
 pub use synonyms::StoredSynonyms;
+pub use tracking::SkuFacts;
 pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH, MAX_FEATURED, slugify};
 pub use unreadable::{Unreadable, unreadable_in_file};
 pub use variants::{PricedVariants, UNTRACKED_POSTGRES, UNTRACKED_SQLITE};

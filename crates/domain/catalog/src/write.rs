@@ -105,6 +105,8 @@ pub struct Write {
     pub(crate) is_restored: bool,
     /// The ready images that come back with it.
     pub(crate) restored_images: Vec<Uuid>,
+    /// Whether its author must not lift the limit of a SKU's sales.
+    pub(crate) keeps_tracking: bool,
     /// Its entry in the history, if an action has prepared it.
     pub(crate) record: Option<Arc<Record>>,
 }
@@ -183,11 +185,13 @@ impl Write {
         self.is_new() || self.is_restored
     }
 
-    /// Whether the stock must change in the same transaction, because a SKU moves, ends or becomes tracked, or a bundle changes.
+    /// Whether the stock must change in the same transaction, because a SKU moves, ends or becomes tracked, or a bundle changes. A write
+    /// that needs [`Write::check_keeps_limits`] counts too, because that check reads the stock's ledger.
     pub fn reaches_stock(&self) -> bool {
         !self.removed.is_empty()
             || self.may_change_bundles()
             || self.variants.iter().any(VariantWrite::starts_tracking)
+            || self.possibly_unlimited().next().is_some()
     }
 
     /// Whether a bundle changes, or a SKU that a bundle of another product can contain.
@@ -280,11 +284,11 @@ impl Catalog {
         current: Option<&Product>,
         input: ProductInput,
     ) -> Result<Option<Write>, CatalogError> {
-        let write = prepare(&self.ids, current, input)?;
+        let mut write = prepare(&self.ids, current, input)?;
         if self.keeps_tracking
-            && let Some(write) = &write
+            && let Some(write) = &mut write
         {
-            write.check_keeps_tracking()?;
+            write.keep_tracking()?;
         }
         Ok(write.map(|write| self.with_record(current, write)))
     }
@@ -353,6 +357,7 @@ pub fn prepare(
         changed_offers,
         is_restored: false,
         restored_images: Vec::new(),
+        keeps_tracking: false,
         record: None,
     }))
 }

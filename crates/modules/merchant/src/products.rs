@@ -7,6 +7,7 @@ pub(crate) mod import;
 pub(crate) mod save;
 mod shared_writes;
 pub(crate) mod shop_files;
+mod tracking;
 pub(crate) mod translations;
 
 use std::collections::BTreeSet;
@@ -94,7 +95,7 @@ impl Products {
         }
     }
 
-    /// See [`Shop::limited_to`]. Every route that can change a variant needs it.
+    /// See [`Shop::limited_to`]. Every route that can create or change a variant needs it.
     pub(crate) fn limited_to(&self, caller: &Caller) -> Self {
         Self {
             shared: Arc::clone(&self.shared),

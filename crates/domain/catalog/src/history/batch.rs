@@ -251,8 +251,8 @@ impl Batch {
                 planned.fail(&error);
             }
             if self.task.keeps_tracking
-                && let Some(Step::Write { write, .. }) = &planned.step
-                && let Err(error) = write.check_keeps_tracking()
+                && let Some(Step::Write { write, .. }) = &mut planned.step
+                && let Err(error) = write.keep_tracking()
             {
                 planned.fail(&error);
             }

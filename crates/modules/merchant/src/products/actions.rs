@@ -123,6 +123,13 @@ impl Products {
         reversals.update_stocked(&mut stocked);
         let mut plans = batch.plan(&stocked);
         for planned in &mut plans {
+            // The transaction checks this again, but a preview has none.
+            if let Some(Step::Write { write, .. }) = &planned.step {
+                match self.check_keeps_limits(None, write).await {
+                    Err(error @ CatalogError::StopsTracking { .. }) => planned.fail(&error),
+                    checked => checked?,
+                }
+            }
             reversals.add_to(planned);
         }
         Ok(plans)

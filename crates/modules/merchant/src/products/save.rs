@@ -202,6 +202,7 @@ impl Products {
         } else {
             self.shop.catalog().lock_skus(tx, &skus, true).await?
         };
+        self.check_keeps_limits(Some(tx), write).await?;
         let bundles = self.rename_components(tx, write).await?;
         // A bundle must let go of a component before that can be removed, or become a bundle itself.
         changed.sort_by_key(|variant| !variant.fields.components.is_empty());

@@ -79,6 +79,7 @@ impl Target {
             }
         }
         if self.dry_run {
+            self.products.check_keeps_limits(None, write).await?;
             foresee_refusal(write, &rows).map_err(to_catalog)?;
             let counted = self.count(&divisions).await?;
             return counted.into_iter().try_for_each(applied).map(|()| true);

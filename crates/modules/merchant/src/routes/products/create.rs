@@ -44,7 +44,7 @@ pub(crate) async fn create_product(
     let key = idempotency::key(&caller, "POST /v1/products", None, &headers, &input.bytes)?;
     let edit = permitted(&caller, ProductEdit::parse(input.value, EditKind::Create))?;
     let action = action_key.action(merchant.shop.catalog(), &caller).await?;
-    let products = merchant.products.acting(action);
+    let products = merchant.products.limited_to(&caller).acting(action);
     let Some(key) = key else {
         let (headers, body) = created(&merchant, &products.create_from(&edit).await?)?;
         return Ok((StatusCode::CREATED, headers, body).into_response());
