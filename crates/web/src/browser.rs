@@ -32,6 +32,11 @@ impl SecretCookie {
         name: "stanchion-device",
         max_age: Some(Duration::days(365)),
     };
+    /// Like [`Self::DEVICE`], for a sign-in at the identity provider.
+    pub const OIDC_DEVICE: Self = Self {
+        name: "stanchion-oidc-device",
+        ..Self::DEVICE
+    };
     /// Ties a sign-in at the identity provider to the browser that has begun it. It grants no access.
     pub const OIDC: Self = Self {
         name: "stanchion-oidc",

@@ -50,9 +50,9 @@ pub(crate) fn to_problem(error: GuardError) -> Problem {
 pub(crate) fn provider_problem(error: &ProviderError) -> Problem {
     let problem = match error {
         ProviderError::Unavailable(_) => Problem::new(ProblemKind::UNAVAILABLE),
-        ProviderError::InvalidResponse | ProviderError::StaleAuthentication => {
-            Problem::new(ProblemKind::FORBIDDEN)
-        }
+        ProviderError::InvalidResponse
+        | ProviderError::InvalidToken
+        | ProviderError::StaleAuthentication => Problem::new(ProblemKind::FORBIDDEN),
     };
     problem.detail(error.to_string())
 }
@@ -80,6 +80,7 @@ pub(crate) fn people_problem(error: PeopleError) -> Problem {
         | PeopleError::NotLinked
         | PeopleError::UnverifiedEmail
         | PeopleError::OtherEmail
+        | PeopleError::AlreadyLinked
         | PeopleError::AccountTaken
         | PeopleError::ManagedByGroup => Problem::new(ProblemKind::FORBIDDEN),
         PeopleError::ReauthenticationRequired => {

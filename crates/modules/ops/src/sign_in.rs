@@ -29,6 +29,8 @@ const ACCOUNT_CONTEXT: &str = "stanchion 2027-01 bucket key of an account";
 const MAX_QUEUED: usize = 8;
 /// Length of the first part of a device cookie, which stands for the password that the browser knew. The rest is a signature.
 const GENERATION_BYTES: usize = 16;
+/// Replaces the address in the device cookie for the provider, which is checked before we know who is signing in.
+const ANY_EMAIL: &str = "*";
 
 pub(crate) struct SignIn {
     people: People,
@@ -63,6 +65,8 @@ pub(crate) struct Callback {
     pub(crate) state: String,
     /// The cookie from the start of the sign-in.
     pub(crate) secret: Option<Secret>,
+    /// The cookie from an earlier sign-in at the provider.
+    pub(crate) device: Option<Secret>,
 }
 
 impl SignIn {
@@ -194,8 +198,7 @@ impl SignIn {
         browser: &Browser,
         caller: &Caller,
     ) -> Result<Session, Problem> {
-        let _place = enter(&self.provider_queue)?;
-        let assertion = self.verify(callback, caller).await?;
+        let (assertion, _place) = self.verify(callback, caller).await?;
         let subject = assertion.subject().to_owned();
         let session = self
             .people
@@ -215,23 +218,40 @@ impl SignIn {
         callback: Callback,
         caller: &Caller,
     ) -> Result<Person, Problem> {
-        let _place = enter(&self.provider_queue)?;
-        let assertion = self.verify(callback, caller).await?;
+        let (assertion, _place) = self.verify(callback, caller).await?;
         self.people
             .link_account(assertion, caller)
             .await
             .map_err(people_problem)
     }
 
-    async fn verify(&self, callback: Callback, caller: &Caller) -> Result<Assertion, Problem> {
+    /// Asks the provider who has signed in. Keep the place in the queue until the sign-in is complete.
+    async fn verify(
+        &self,
+        callback: Callback,
+        caller: &Caller,
+    ) -> Result<(Assertion, SemaphorePermit<'_>), Problem> {
         let provider = self.provider()?;
         let secret = callback
             .secret
             .ok_or_else(|| provider_problem(&ProviderError::InvalidResponse))?;
+        let device = callback
+            .device
+            .filter(|cookie| self.is_signed(cookie, ANY_EMAIL));
+        let (queue, check) = match device {
+            Some(cookie) => (
+                &self.device_queue,
+                OwnedCheck::new(&self.per_device, self.bucket_key(&cookie.0)),
+            ),
+            None => (
+                &self.provider_queue,
+                OwnedCheck::new(&self.per_network, format!("oidc:{}", caller.network())),
+            ),
+        };
+        let place = enter(queue)?;
         // Anyone can make us ask the provider about an invented code. Only those count, so neither an outage nor a colleague without
         // access locks out an office.
-        let bucket = format!("oidc:{}", caller.network());
-        let checks = [OwnedCheck::new(&self.per_network, bucket)];
+        let checks = [check];
         self.charge(&checks).await?;
         let verified = provider
             .verify(&secret, &callback.code, &callback.state)
@@ -239,7 +259,17 @@ impl SignIn {
         if !matches!(verified, Err(ProviderError::InvalidResponse)) {
             self.refund(&checks).await;
         }
-        verified.map_err(|error| provider_problem(&error))
+        let assertion = verified.map_err(|error| {
+            tracing::info!(client = %caller.client, %error, "sign-in failed");
+            provider_problem(&error)
+        })?;
+        Ok((assertion, place))
+    }
+
+    /// Returns the device cookie for a person who has just signed in at the provider.
+    pub(crate) fn provider_device_cookie(&self, person: &Person) -> Secret {
+        let generation = blake3::keyed_hash(&self.device_key, person.id.as_bytes());
+        Secret(self.sign(*generation.as_bytes(), ANY_EMAIL))
     }
 
     pub(crate) fn provider(&self) -> Result<&Provider, Problem> {

@@ -2,6 +2,8 @@ ALTER TABLE stanchion_web.people
     -- The person's account at the identity provider. A removed person keeps it, so that their group cannot bring them back.
     ADD COLUMN oidc_issuer text,
     ADD COLUMN oidc_subject text,
+    -- Subject of the account that was last unlinked, for the same purpose.
+    ADD COLUMN former_oidc_subject text,
     -- The provider's group that has granted the role. NULL for an invited person.
     ADD COLUMN role_group text;
 

@@ -1,6 +1,8 @@
 -- The person's account at the identity provider. A removed person keeps it, so that their group cannot bring them back.
 ALTER TABLE stanchion_web_people ADD COLUMN oidc_issuer TEXT;
 ALTER TABLE stanchion_web_people ADD COLUMN oidc_subject TEXT;
+-- Subject of the account that was last unlinked, for the same purpose.
+ALTER TABLE stanchion_web_people ADD COLUMN former_oidc_subject TEXT;
 -- The provider's group that has granted the role. NULL for an invited person.
 ALTER TABLE stanchion_web_people ADD COLUMN role_group TEXT;
 

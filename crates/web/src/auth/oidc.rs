@@ -54,6 +54,7 @@ struct Inner {
     client_id: String,
     client_secret: settings::Secret,
     redirect_uri: String,
+    scope: String,
     groups: Vec<GroupRole>,
     require_auth_time: bool,
     http: reqwest::Client,
@@ -68,8 +69,6 @@ struct Endpoints {
     authorization: Url,
     token: Url,
     userinfo: Option<Url>,
-    /// Some providers send groups only with the scope `groups`, and others reject it.
-    has_groups_scope: bool,
     tokens: Tokens,
 }
 
@@ -81,8 +80,6 @@ struct Metadata {
     token_endpoint: String,
     userinfo_endpoint: Option<String>,
     jwks_uri: String,
-    #[serde(default)]
-    scopes_supported: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -119,9 +116,14 @@ pub enum ProviderError {
     /// The provider is down, or does not accept this client.
     #[error("cannot use the identity provider: {0}")]
     Unavailable(String),
-    /// The response is forged, used or expired, or belongs to another browser or client.
+    /// The code is forged, used or expired, or belongs to another browser or client.
     #[error("this sign-in has expired, was already used, or began in another window; start again")]
     InvalidResponse,
+    /// The provider has accepted the code, but its response is not for this sign-in or cannot be verified.
+    #[error(
+        "the identity provider's ID token is invalid; it must be for this client alone and signed with RS256, ES256 or EdDSA, and the two clocks must agree"
+    )]
+    InvalidToken,
     /// The ID token does not prove that the person has authenticated in time.
     #[error(
         "the identity provider has not reported a recent authentication; start again, or see `oidc.require_auth_time` if it never does"
@@ -140,6 +142,7 @@ impl Provider {
             client_id: Some(client_id),
             client_secret: Some(client_secret),
             redirect_uri: Some(redirect_uri),
+            scopes,
             groups,
             require_auth_time,
         } = config.clone()
@@ -152,6 +155,9 @@ impl Provider {
             client_id,
             client_secret,
             redirect_uri,
+            scope: format!("openid email profile {}", scopes.join(" "))
+                .trim_end()
+                .to_owned(),
             groups,
             require_auth_time,
             clock,
@@ -178,11 +184,6 @@ impl Provider {
         reauthenticate: bool,
     ) -> Result<Url, ProviderError> {
         let endpoints = self.endpoints().await?;
-        let scope = if endpoints.has_groups_scope && !self.0.groups.is_empty() {
-            "openid email profile groups"
-        } else {
-            "openid email profile"
-        };
         let max_age = if reauthenticate {
             Duration::ZERO
         } else {
@@ -195,7 +196,7 @@ impl Provider {
             .append_pair("response_type", "code")
             .append_pair("client_id", &self.0.client_id)
             .append_pair("redirect_uri", &self.0.redirect_uri)
-            .append_pair("scope", scope)
+            .append_pair("scope", &self.0.scope)
             .append_pair("state", &proofs.state)
             .append_pair("nonce", &proofs.nonce)
             .append_pair("code_challenge", &URL_SAFE_NO_PAD.encode(challenge))
@@ -223,7 +224,7 @@ impl Provider {
             .await
             .map_err(|_| unavailable("its signing key is not available yet"))?
             .filter(|token| token.is_only_for(&self.0.client_id) && token.nonce == proofs.nonce)
-            .ok_or(ProviderError::InvalidResponse)?;
+            .ok_or(ProviderError::InvalidToken)?;
         let age = self.age(token.auth_time)?;
         let profile = self
             .complete(token.profile, endpoints, &response.access_token)
@@ -291,10 +292,6 @@ impl Provider {
             authorization,
             token,
             userinfo,
-            has_groups_scope: metadata
-                .scopes_supported
-                .iter()
-                .any(|scope| scope == "groups"),
             tokens: Tokens::new(jwks, issuer.clone(), client_id.clone(), clock.clone()),
         })
     }
@@ -350,17 +347,18 @@ impl Provider {
         endpoints: &Endpoints,
         access_token: &str,
     ) -> Result<Profile, ProviderError> {
-        let is_complete =
-            profile.email.is_some() && (profile.groups.is_some() || self.0.groups.is_empty());
+        let is_complete = profile.verification().is_some()
+            && (profile.groups.is_some() || self.0.groups.is_empty());
         let Some(url) = endpoints.userinfo.as_ref().filter(|_| !is_complete) else {
             return Ok(profile);
         };
         let userinfo: Profile =
             fetch(self.0.http.get(url.clone()).bearer_auth(access_token)).await?;
         if userinfo.sub != profile.sub {
-            return Err(ProviderError::InvalidResponse);
+            return Err(ProviderError::InvalidToken);
         }
-        if profile.email.is_none() {
+        // An address and its verification must come from the same source.
+        if profile.verification().is_none() {
             profile.email = userinfo.email;
             profile.email_verified = userinfo.email_verified;
             profile.xms_edov = userinfo.xms_edov;
@@ -383,12 +381,14 @@ impl IdToken {
 }
 
 impl Profile {
+    fn verification(&self) -> Option<&Value> {
+        self.email_verified.as_ref().or(self.xms_edov.as_ref())
+    }
+
     fn verified_email(&self) -> Option<String> {
         // Amazon Cognito sends the boolean as a string.
         let is_verified = self
-            .email_verified
-            .as_ref()
-            .or(self.xms_edov.as_ref())
+            .verification()
             .is_some_and(|claim| *claim == true || *claim == "true");
         self.email.clone().filter(|_| is_verified)
     }

@@ -82,7 +82,9 @@ impl People {
         Ok(session)
     }
 
-    /// Links the caller's own person to an account, instead of any previous one. Their password stays.
+    /// Links the caller's own person to an account. Their password stays.
+    ///
+    /// Only a new password or a reset unlinks an account. Otherwise, someone could swap their company's account for one that it cannot disable.
     pub async fn link_account(
         &self,
         assertion: Assertion,
@@ -92,8 +94,8 @@ impl People {
             return Err(PeopleError::NotFound);
         };
         let (mut tx, mut person) = self.begin_change(id, Some(by)).await?;
-        if person.group.is_some() {
-            return Err(PeopleError::ManagedByGroup);
+        if person.account.is_some() {
+            return Err(PeopleError::AlreadyLinked);
         }
         link(&mut tx, &mut person, &assertion.account).await?;
         self.commit(tx, [linked(by.into(), &person)], &[]).await?;

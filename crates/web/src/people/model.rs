@@ -181,6 +181,9 @@ pub enum PeopleError {
     /// The link was made for another address than the account's.
     #[error("this link is for another email address than that of your company account")]
     OtherEmail,
+    /// The person has an account.
+    #[error("you have already linked a company account; ask an owner to reset your sign-in")]
+    AlreadyLinked,
     /// The account belongs to another person.
     #[error("this company account is already linked to another person")]
     AccountTaken,

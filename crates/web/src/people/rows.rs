@@ -81,7 +81,7 @@ pub(super) async fn was_removed(
     email: String,
 ) -> Result<bool, StoreError> {
     let sql = "SELECT 1 FROM stanchion_web.people
-        WHERE removed_at IS NOT NULL AND (email = $3 OR (oidc_issuer = $1 AND oidc_subject = $2)) LIMIT 1";
+        WHERE removed_at IS NOT NULL AND (email = $3 OR former_oidc_subject = $2 OR (oidc_issuer = $1 AND oidc_subject = $2)) LIMIT 1";
     let find = Query::new("person_was_removed", sql)
         .bind(account.issuer.clone())
         .bind(account.subject.clone())
@@ -135,7 +135,9 @@ pub(super) async fn insert(
 
 pub(super) async fn update(tx: &mut Tx, person: &Person) -> Result<(), StoreError> {
     let sql = "UPDATE stanchion_web.people
-        SET name = $2, password_hash = $3, process_tag = $4, oidc_issuer = $5, oidc_subject = $6, role_group = $7 WHERE id = $1";
+        SET name = $2, password_hash = $3, process_tag = $4, oidc_issuer = $5, oidc_subject = $6, role_group = $7,
+            former_oidc_subject = coalesce(nullif(oidc_subject, $6), former_oidc_subject)
+        WHERE id = $1";
     let account = person.account.as_ref();
     let update = Query::new("person_update", sql)
         .bind(person.id)

@@ -87,8 +87,10 @@ const passwordFields = (email) => [
 export async function signInDialog(isConfirmation) {
   const methods = await signInMethods();
   const email = person()?.email;
-  const asksForPassword = methods.password && person()?.has_password !== false;
-  const step = asksForPassword ? "enter your password again" : "sign in again";
+  const hasPassword = methods.password && person()?.has_password;
+  // After a session has ended, a colleague may want to sign in.
+  const asksForPassword = isConfirmation ? hasPassword : methods.password;
+  const step = hasPassword ? "enter your password again" : "sign in again";
   const fields = h(
     "div",
     { class: "stack sign-in" },

@@ -67,11 +67,8 @@ function companyAccount({ group, oidc_account }, done) {
     done();
   }
   if (group) return h("p", {}, `Your role comes from the group “${group}”.`);
-  const label = oidc_account ? "Link another account" : "Link company account";
-  return [
-    oidc_account && h("p", {}, "Your company account is linked."),
-    providerButton(label, true, link),
-  ];
+  if (oidc_account) return h("p", {}, "Your company account is linked.");
+  return providerButton("Link company account", true, link);
 }
 
 /** @param {Schemas["Person"]} person */

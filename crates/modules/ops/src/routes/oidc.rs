@@ -106,11 +106,7 @@ pub(crate) async fn create_oidc_session(
     require_same_origin(&headers)?;
     let OidcSessionInput { code, state, token } = input.0;
     let invitation = token.as_deref().map(decode_link).transpose()?;
-    let callback = Callback {
-        code,
-        state,
-        secret: SecretCookie::OIDC.read(&headers),
-    };
+    let callback = callback_of(code, state, &headers);
     let session = ops
         .sign_in
         .with_provider(
@@ -120,13 +116,17 @@ pub(crate) async fn create_oidc_session(
             &caller,
         )
         .await?;
-    let used = AppendHeaders([(SET_COOKIE, SecretCookie::OIDC.delete(&headers))]);
-    Ok((used, respond(&ops, &headers, session)).into_response())
+    let device = ops.sign_in.provider_device_cookie(&session.person);
+    let cookies = AppendHeaders([
+        (SET_COOKIE, SecretCookie::OIDC.delete(&headers)),
+        (SET_COOKIE, SecretCookie::OIDC_DEVICE.set(&headers, &device)),
+    ]);
+    Ok((cookies, respond(&ops, &headers, session)).into_response())
 }
 
 /// Link your account at the identity provider
 ///
-/// You must have signed in within the last ten minutes. The account replaces any previous one, and your password keeps working.
+/// You must have signed in within the last ten minutes. Your password keeps working. If you have already linked an account, you get 403.
 #[utoipa::path(post, path = "/v1/oidc/link", tag = "people", request_body = OidcLinkInput, responses(
     (status = 200, description = "The person", body = PersonView),
     ContentProblems,
@@ -146,12 +146,17 @@ pub(crate) async fn link_oidc_account(
         .await
         .map_err(people_problem)?;
     let OidcLinkInput { code, state } = input.value;
-    let callback = Callback {
-        code,
-        state,
-        secret: SecretCookie::OIDC.read(&headers),
-    };
+    let callback = callback_of(code, state, &headers);
     let person = ops.sign_in.link_account(callback, &caller).await?;
     let used = [(SET_COOKIE, SecretCookie::OIDC.delete(&headers))];
     Ok((used, Json(PersonView::from(person))).into_response())
+}
+
+fn callback_of(code: String, state: String, headers: &HeaderMap) -> Callback {
+    Callback {
+        code,
+        state,
+        secret: SecretCookie::OIDC.read(headers),
+        device: SecretCookie::OIDC_DEVICE.read(headers),
+    }
 }

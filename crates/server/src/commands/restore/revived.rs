@@ -17,7 +17,8 @@ const REVOKE_KEYS: &str =
     "UPDATE stanchion_web_keys SET revoked_at_us = ?1 WHERE revoked_at_us IS NULL";
 /// A removed person keeps their account, which keeps them out, and so does a group's member, who needs no link.
 const DELETE_PASSWORDS: &str = "UPDATE stanchion_web_people SET password_hash = NULL;
-    UPDATE stanchion_web_people SET oidc_issuer = NULL, oidc_subject = NULL WHERE removed_at_us IS NULL AND role_group IS NULL";
+    UPDATE stanchion_web_people SET former_oidc_subject = coalesce(oidc_subject, former_oidc_subject), oidc_issuer = NULL, oidc_subject = NULL
+    WHERE removed_at_us IS NULL AND role_group IS NULL";
 const FORGET_SECRET: &str = include_str!("forget_secret.sql");
 const EXPIRE_RESERVATIONS: &str = include_str!("expire_reservations.sql");
 const DELETE_SCHEDULES: &str = include_str!("delete_schedules.sql");

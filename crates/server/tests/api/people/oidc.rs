@@ -278,7 +278,7 @@ async fn a_role_follows_its_group_at_each_sign_in(company: Company) {
     assert_forbidden(promote.fetch(), "follows their group").await;
     assert_forbidden(
         company.link(&editor, &account("private", &[])),
-        "follows their group",
+        "already linked",
     )
     .await;
     assert_forbidden(company.sign_in(&account("max", &[])), "no access").await;
@@ -300,7 +300,12 @@ async fn a_removed_person_stays_out_until_they_are_invited_again(company: Compan
     let max = account("max", &["admins"]);
     let member = company.browser(&max).await;
     let never_linked = shop.join("ed", "editor").await;
-    for browser in [&member, &never_linked] {
+    let unlinked = shop.join("wes", "warehouse").await;
+    let former = account("wes.at.work", &["editors"]);
+    company.link(&unlinked, &former).ok().await;
+    let reset = company.as_admin(Method::POST, &format!("{}/password-link", unlinked.path));
+    reset.fetch().created().await;
+    for browser in [&member, &never_linked, &unlinked] {
         company
             .as_admin(Method::DELETE, &browser.path)
             .fetch()
@@ -309,7 +314,7 @@ async fn a_removed_person_stays_out_until_they_are_invited_again(company: Compan
     }
     assert!(!shop.is_signed_in(&member).await);
     let renamed = merged(max.clone(), &json!({"email": "new@shop.example"}));
-    for account in [&max, &renamed, &account("ed", &["editors"])] {
+    for account in [&max, &renamed, &former, &account("ed", &["editors"])] {
         assert_forbidden(company.sign_in(account), "no access").await;
     }
     let link = shop.invite(&shop.key, "max", "viewer").created().await;
@@ -518,14 +523,29 @@ async fn a_forged_token_or_that_of_another_client_is_refused() {
         signed(json!({"nonce": null})),
     ] {
         let body = company.grant(&flow, token);
-        assert_forbidden(flow.finish(&company.shop, &body), "start again").await;
+        assert_forbidden(flow.finish(&company.shop, &body), "ID token is invalid").await;
     }
     let body = company.grant(&flow, signed(json!({})));
     flow.finish(&company.shop, &body).created().await;
     assert_forbidden(flow.finish(&company.shop, &body), "already used").await;
-    flow.finish(&company.shop, &body)
+}
+
+#[tokio::test]
+async fn invented_codes_are_limited_and_do_not_lock_out_a_known_browser() {
+    let company = Company::from_world(World::start().await).await;
+    let shop = &company.shop;
+    let max = account("max", &["editors"]);
+    let known = company.browser(&max).await;
+    let (mut flow, body) = company.authenticate(&max).await;
+    let invented = merged(body.clone(), &json!({"code": "invented"}));
+    for _ in 0..10 {
+        assert_forbidden(flow.finish(shop, &invented), "start again").await;
+    }
+    flow.finish(shop, &body)
         .refused(429, "quota-exceeded")
         .await;
+    flow.cookie = format!("{}; {}", flow.cookie, known.cookies);
+    flow.finish(shop, &body).created().await;
 }
 
 #[tokio::test]
@@ -573,13 +593,13 @@ async fn missing_claims_come_only_from_the_same_accounts_userinfo() {
     company
         .provider
         .change(|responses| responses.userinfo = account("ann", &["admins"]));
-    assert_forbidden(company.sign_in(&bare), "start again").await;
+    assert_forbidden(company.sign_in(&bare), "ID token is invalid").await;
     company
         .provider
         .change(|responses| responses.userinfo = account("max", &["editors"]));
-    let other_address = json!({"sub": "id-of-max", "email": "ann@shop.example"});
-    assert_forbidden(company.sign_in(&other_address), "not verified").await;
-    let session = company.sign_in(&bare).created().await;
+    let unverified =
+        json!({"sub": "id-of-max", "email": "ann@shop.example", "groups": ["editors"]});
+    let session = company.sign_in(&unverified).created().await;
     assert_eq!(session["person"]["email"], "max@shop.example");
 
     // A broken endpoint says nothing about the person's groups.

@@ -123,6 +123,7 @@ async fn with_a_provider(journey: &str, passwords: bool) {
                 "STANCHION_OIDC__REDIRECT_URI",
                 &format!("http://{address}/"),
             ),
+            ("STANCHION_OIDC__SCOPES", "groups"),
             ("STANCHION_OIDC__GROUPS", GROUPS),
         ])
     };

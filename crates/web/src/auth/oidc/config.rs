@@ -19,6 +19,8 @@ section! {
         client_secret: Option<Secret> = None, Secret;
         /// The console's address, exactly as it is registered at the provider, such as `https://admin.shop.example/`.
         redirect_uri: Option<String> = None, Url(&["https://", "http://"]);
+        /// Scopes to request beside `openid`, `email` and `profile`. Some providers send groups only with the scope `groups`.
+        scopes: Vec<String> = Vec::new(), Strings;
         /// Groups whose members need no invitation. A member of several gets the role of the first.
         groups: Vec<GroupRole> = Vec::new(), Tables("`name` and `role`");
         /// Whether the provider must report when it last asked for a person's credentials. Disable this only if it cannot, because every

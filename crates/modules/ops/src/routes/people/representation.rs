@@ -49,7 +49,7 @@ pub(crate) struct PersonView {
     has_password: bool,
     /// The account at the identity provider with which the person signs in.
     oidc_account: Option<Account>,
-    /// The provider's group that granted the role at the person's last sign-in; `null` for an invited person.
+    /// The provider's group that granted the role at the person's last successful sign-in; `null` for an invited person.
     group: Option<String>,
     /// Time of the invitation.
     #[schema(value_type = String, format = DateTime)]
