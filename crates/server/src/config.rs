@@ -30,6 +30,7 @@ use stanchion_ops::{Directory, IncidentSection};
 use stanchion_shop::{
     CacheSection, CatalogSection, MediaSection, SearchSection, ShopSettings, StockSection,
 };
+use stanchion_web::audit::AuditLogSection;
 use stanchion_web::auth::oidc::OidcConfig;
 use stanchion_web::people::SignInMethods;
 use stanchion_web::{AuthConfig, GuardSection, HostConfig, HttpConfig};
@@ -53,6 +54,8 @@ pub struct Config {
     pub auth: AuthConfig,
     /// The identity provider for staff.
     pub oidc: OidcConfig,
+    /// The audit log.
+    pub audit_log: AuditLogSection,
     /// Rate limits.
     pub limiter: LimiterSection,
     /// Load shedding and mitigations.
@@ -162,6 +165,7 @@ pub fn keys() -> impl Iterator<Item = &'static Key> {
         DatabaseSection::KEYS,
         AuthConfig::KEYS,
         OidcConfig::KEYS,
+        AuditLogSection::KEYS,
         LimiterSection::KEYS,
         GuardSection::KEYS,
         IncidentSection::KEYS,

@@ -50,7 +50,7 @@ impl Drills {
             () = shop.traffic() => Ok(()),
             result = self.inject(&shop, requests) => result,
         };
-        self.keys.revoke(shop.key_id).await?;
+        self.keys.revoke(shop.key_id, None).await?;
         result
     }
 

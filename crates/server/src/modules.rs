@@ -172,6 +172,7 @@ impl Modules {
         let search = storefront.search.clone();
         let ops = OpsConfig {
             incident: config.incident.clone(),
+            audit_log: config.audit_log.clone(),
             service_name: config.telemetry.service_name.clone(),
             metrics: startup.metrics,
             tap: startup.tap,

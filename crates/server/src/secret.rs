@@ -3,6 +3,7 @@
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_store::query::{Query, for_sqlite};
 use stanchion_store::{Store, StoreError};
+use stanchion_web::audit::{self, Action, Actor, Entry};
 
 use crate::backup::ArchiveError;
 
@@ -19,7 +20,7 @@ type Row = (Vec<u8>, Option<Vec<u8>>);
 /// Stores the fingerprint at the first use of a database, and checks it. Of several first uses at the same time, one decides.
 pub(crate) async fn claim(store: &Store) -> anyhow::Result<()> {
     if matches(store).await?.is_none() && store.is_writable().await? {
-        write(store, false).await?;
+        write(store, false).execute(store).await?;
     }
     check(store).await
 }
@@ -64,12 +65,21 @@ fn mismatch(configured: Option<&[u8]>, place: &str) -> String {
     }
 }
 
-/// Stores the fingerprint of this process. An existing one is kept without `replace`.
-pub(crate) async fn write(store: &Store, replace: bool) -> Result<(), StoreError> {
+/// Switches the database to the secret of this process.
+pub(crate) async fn replace(store: &Store) -> Result<(), StoreError> {
+    let mut tx = store.begin().await?;
+    write(store, true).run_in(&mut tx, |_| Ok(())).await?;
+    let entry = Entry::new(Actor::command_line(), Action::SecretChanged);
+    audit::record(&mut tx, entry).await?;
+    tx.commit().await
+}
+
+/// Returns the statement that stores the fingerprint of this process. An existing one is kept without `replace`.
+fn write(store: &Store, replace: bool) -> Query {
     let fingerprint = store.instance().derive_key(CONTEXT);
     let sql = "INSERT INTO stanchion_server.secret (id, fingerprint) VALUES (1, $1) ON CONFLICT (id) DO UPDATE SET fingerprint = $1 WHERE $2";
     let write = Query::new("secret", sql).bind(fingerprint.to_vec());
-    write.bind(replace).execute(store).await
+    write.bind(replace)
 }
 
 fn read_file(connection: &Connection) -> Result<Option<Row>, StoreError> {

@@ -8,6 +8,7 @@ use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::{Store, StoreError};
 use tokio_util::sync::CancellationToken;
 
+use crate::audit::AuditLog;
 use crate::background::Background;
 use crate::config::HttpConfig;
 use crate::guard::{Guard, GuardSection};
@@ -27,6 +28,8 @@ pub struct Host {
     pub http: Arc<HttpConfig>,
     /// Load shedding, switches and mitigations.
     pub guard: Guard,
+    /// The audit log.
+    pub audit_log: AuditLog,
     /// Background tasks, which end after `stop`.
     pub background: Background,
     /// Token that is cancelled when the process stops. Waiting requests then end too.
@@ -83,6 +86,7 @@ impl Host {
             mitigations,
         };
         Ok(Self {
+            audit_log: AuditLog::new(&store, &guard.mitigations),
             store,
             clock,
             entropy,

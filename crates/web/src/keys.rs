@@ -11,11 +11,14 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde_json::json;
 use stanchion_kernel::{Ids, Timestamp, Uuid};
 use stanchion_store::feed::{Change, Consumer, Follower, Kind, Page, Start, append};
 use stanchion_store::{Migration, Migrations, Store, StoreError, Tx};
 use subtle::ConstantTimeEq as _;
 
+use crate::audit::{self, Action, Entry};
+use crate::caller::Caller;
 use crate::name_set::NameSet;
 use crate::scope::Scope;
 use cache::Cache;
@@ -344,12 +347,14 @@ impl Keys {
     /// # Errors
     /// Errors of the database, and [`CreateKeyError::InvalidCreator`] if the creator was revoked or has expired.
     pub async fn create(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
-        self.commit_key(self.store.begin().await?, new, false).await
+        self.commit_key(self.store.begin().await?, new, false, None)
+            .await
     }
 
     /// Creates a key that only this value and its clones accept. It is useless on other servers, after a restart and in a backup.
     pub async fn create_temporary(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
-        self.commit_key(self.store.begin().await?, new, true).await
+        self.commit_key(self.store.begin().await?, new, true, None)
+            .await
     }
 
     /// Whether only this process accepts a key or a session.
@@ -372,11 +377,19 @@ impl Keys {
         mut tx: Tx,
         new: NewKey,
         is_temporary: bool,
+        by: Option<&Caller>,
     ) -> Result<CreatedKey, CreateKeyError> {
         let secret = self.new_secret(is_temporary);
         let id = self.ids.next();
         let record = rows::insert(&mut tx, id, self.hash(&secret), new).await?;
         let record = record.ok_or(CreateKeyError::InvalidCreator)?;
+        let entry = Entry::new(by, Action::KeyCreated)
+            .target(id, &record.name)
+            .detail("scopes", record.scopes.clone())
+            .detail("queues", json!(record.queues.names()))
+            .detail("limits", json!(record.limits.names()))
+            .detail("expires_at", json!(record.expires_at));
+        audit::record(&mut tx, entry).await?;
         append(&mut tx, vec![change(id, Kind::Created)]).await?;
         tx.commit().await?;
         Ok(CreatedKey { record, secret })
@@ -401,17 +414,22 @@ impl Keys {
         rows::created_by_person(&self.store, person).await
     }
 
-    /// Revokes a key. Its descendants stay valid. Returns `false` if it does not exist or is already revoked.
-    pub async fn revoke(&self, id: Uuid) -> Result<bool, StoreError> {
-        Ok(self.revoke_some(id, false).await? > 0)
+    /// Revokes a key. Its descendants stay valid. Returns `false` if it does not exist or is already revoked. `by` is `None`
+    /// for the command line.
+    pub async fn revoke(&self, id: Uuid, by: Option<&Caller>) -> Result<bool, StoreError> {
+        Ok(self.revoke_some(id, false, by).await? > 0)
     }
 
     /// Revokes a key and all keys that it has created, directly or through other keys. Returns the number of keys that were not
     /// revoked before. After an error, another call continues.
-    pub async fn revoke_with_descendants(&self, id: Uuid) -> Result<usize, StoreError> {
+    pub async fn revoke_with_descendants(
+        &self,
+        id: Uuid,
+        by: Option<&Caller>,
+    ) -> Result<usize, StoreError> {
         let mut total = 0;
         loop {
-            let revoked = self.revoke_some(id, true).await?;
+            let revoked = self.revoke_some(id, true, by).await?;
             total += revoked;
             if revoked < MAX_DESCENDANTS as usize {
                 return Ok(total);
@@ -420,13 +438,25 @@ impl Keys {
     }
 
     /// Revokes up to [`MAX_DESCENDANTS`] keys in one transaction, oldest first.
-    async fn revoke_some(&self, id: Uuid, with_descendants: bool) -> Result<usize, StoreError> {
+    async fn revoke_some(
+        &self,
+        id: Uuid,
+        with_descendants: bool,
+        by: Option<&Caller>,
+    ) -> Result<usize, StoreError> {
         let mut tx = self.store.begin().await?;
         let revoked = rows::revoke(&mut tx, id, with_descendants, MAX_DESCENDANTS).await?;
         if revoked.is_empty() {
             tx.rollback().await?;
             return Ok(0);
         }
+        for (key, name) in &revoked {
+            let entry = Entry::new(by, Action::KeyRevoked)
+                .target(key, name)
+                .detail("descendant_of", (*key != id).then(|| format!("key:{id}")));
+            audit::record(&mut tx, entry).await?;
+        }
+        let revoked: Vec<Uuid> = revoked.into_iter().map(|(key, _)| key).collect();
         self.commit_revocation(tx, &revoked).await?;
         Ok(revoked.len())
     }

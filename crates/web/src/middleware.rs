@@ -2,7 +2,8 @@
 //!
 //! 1. [`handle`]: admission, then the request id, trace, metrics and log line.
 //! 2. [`within_deadline`]: the timeout, and panics.
-//! 3. [`for_caller`]: authentication, rate limits, preconditions, idempotency keys that the route would ignore, and replication.
+//! 3. [`for_caller`]: authentication, rate limits, preconditions, idempotency keys that the route would ignore, replication, and the count
+//!    of refusals.
 //! 4. [`under_load`]: mitigations, the memory for the body and the adaptive concurrency limit, then the handler.
 
 mod admission;
@@ -115,6 +116,7 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
         LimitResult::Allowed(quota) => (refusal, quota),
         LimitResult::Denied(problem, quota) => (Some(problem), quota),
     };
+    let identity = caller.identity.clone();
     let info = &route.route.info;
     let preconditions = idempotency::check_supported(info, request.headers())
         .and_then(|()| views::check_supported(info, request.uri()))
@@ -123,7 +125,7 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
         (Some(problem), _) | (None, Err(problem)) => problem.into_response(),
         (None, Ok(preconditions)) => {
             let barrier = info.is_durable.then(|| route.shared.store.barrier());
-            let is_anonymous = caller.identity == Identity::Anonymous;
+            let is_anonymous = identity == Identity::Anonymous;
             let response = under_load(route, client, caller, request, next).await;
             let response = preconditions.apply(response.into_response());
             if [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status()) {
@@ -135,6 +137,7 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
             }
         }
     };
+    route.count_if_refused(response.status(), &identity, client);
     quota.add(&mut response);
     response
 }

@@ -233,7 +233,7 @@ impl People {
     pub async fn create_key(&self, new: NewKey, by: &Caller) -> Result<CreatedKey, PeopleError> {
         let tx = self.begin_as(Some(by)).await?;
         let is_temporary = self.is_temporary(Some(by));
-        let created = self.keys.commit_key(tx, new, is_temporary).await;
+        let created = self.keys.commit_key(tx, new, is_temporary, Some(by)).await;
         created.map_err(|error| match error {
             CreateKeyError::InvalidCreator => PeopleError::Unauthenticated,
             CreateKeyError::Store(error) => error.into(),

@@ -7,23 +7,47 @@ use rusqlite::Connection;
 use serde::Serialize;
 use stanchion_kernel::Uuid;
 use stanchion_store::query::{Query, Row};
-use stanchion_store::{Migration, Migrations, Reserved, Store, StoreError};
+use stanchion_store::{Migration, Migrations, Reserved, Store, StoreError, Tx};
 
 use crate::Entry;
 
 /// Tables of this crate.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "guard",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/postgres/0001_init.sql"),
-    }],
+    sqlite: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/sqlite/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "audited",
+            sql: include_str!("../migrations/sqlite/0002_audited.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "unaudited_entries",
+            sql: include_str!("../migrations/sqlite/0003_unaudited_entries.sql"),
+        },
+    ],
+    postgres: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/postgres/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "audited",
+            sql: include_str!("../migrations/postgres/0002_audited.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "unaudited_entries",
+            sql: include_str!("../migrations/postgres/0003_unaudited_entries.sql"),
+        },
+    ],
 };
 
 /// Id of the newest applied entry by subject.
@@ -37,6 +61,12 @@ const CURRENT: &str = "SELECT e.entry, e.ends_at, now() AS read_at FROM stanchio
     ORDER BY e.ends_at DESC LIMIT 2000";
 const HISTORY: &str =
     "SELECT entry FROM stanchion_guard.entries WHERE id < $1 ORDER BY id DESC LIMIT $2";
+const HAS_UNAUDITED: &str =
+    "SELECT id FROM stanchion_guard.entries WHERE NOT is_audited ORDER BY id LIMIT 1";
+const UNAUDITED: &str = "SELECT e.id, e.entry,
+        (SELECT p.entry FROM stanchion_guard.entries AS p WHERE p.subject = e.subject AND p.id < e.id ORDER BY p.id DESC LIMIT 1) AS previous
+    FROM stanchion_guard.entries AS e WHERE NOT e.is_audited ORDER BY e.id LIMIT 100
+    FOR UPDATE OF e SKIP LOCKED --? postgres";
 
 /// Creates a query on a reserved connection, because mitigations are needed most while the pool is exhausted.
 fn query(name: &'static str, sql: &'static str) -> Query {
@@ -94,6 +124,37 @@ pub(crate) async fn history(
     Ok(entries.into_iter().flatten().collect())
 }
 
+pub(crate) async fn has_unaudited(store: &Store) -> Result<bool, StoreError> {
+    let found = query("guard_has_unaudited", HAS_UNAUDITED).read(store, |_| Ok(()));
+    Ok(!found.await?.is_empty())
+}
+
+/// Marks up to 100 entries as audited, and returns them, oldest first, for the caller to record in the same transaction. It leaves out an
+/// entry that only repeats the previous request for its switch. Returns `None` if no entry is left that another transaction has not taken.
+pub async fn take_unaudited(tx: &mut Tx) -> Result<Option<Vec<Entry>>, StoreError> {
+    let rows = Query::new("guard_unaudited", UNAUDITED).run_in(tx, |row| {
+        let previous = row.get::<Option<String>>("previous").ok().flatten();
+        let previous: Option<Entry> = previous.and_then(|json| serde_json::from_str(&json).ok());
+        // A damaged entry must not hold up the later ones.
+        let entry = entry(row).ok().flatten();
+        let change =
+            entry.filter(|entry| !previous.is_some_and(|previous| entry.repeats(&previous)));
+        Ok((row.get::<Uuid>("id")?, change))
+    });
+    let rows = rows.await?;
+    if rows.is_empty() {
+        return Ok(None);
+    }
+    let mut changes = Vec::new();
+    for (id, change) in rows {
+        let sql = "UPDATE stanchion_guard.entries SET is_audited = true WHERE id = $1";
+        let mark = Query::new("guard_audited", sql).bind(id);
+        mark.run_in(tx, |_| Ok(())).await?;
+        changes.extend(change);
+    }
+    Ok(Some(changes))
+}
+
 fn entry(row: &Row<'_>) -> Result<Option<Entry>, StoreError> {
     Ok(serde_json::from_str(&row.get::<String>("entry")?).ok())
 }
@@ -147,9 +208,9 @@ mod tests {
         let store = Store::connect(database.url()).await.unwrap();
         store.prepare(MIGRATIONS, true).await.unwrap();
         let fill = "INSERT INTO stanchion_guard.entries \
-            SELECT gen_random_uuid(), 'm' || n % 50, '{}', now() - n * interval '1 hour' FROM generate_series(1, 20000) AS n; ANALYZE";
+            SELECT gen_random_uuid(), 'm' || n % 50, '{}', now() - n * interval '1 hour', true FROM generate_series(1, 20000) AS n; ANALYZE";
         database.psql(fill).await;
-        for sql in [CURRENT, HISTORY] {
+        for sql in [CURRENT, HISTORY, HAS_UNAUDITED, UNAUDITED] {
             let plan = database.plan(for_postgres(sql), Plan::Generic).await;
             assert!(
                 plan.contains("Index") && !plan.contains("Seq Scan"),
@@ -161,7 +222,13 @@ mod tests {
     #[test]
     fn the_audit_trail_is_read_by_its_indexes_on_sqlite() {
         let file = SqliteFile::temporary();
-        file.execute(MIGRATIONS.sqlite[0].sql);
+        for migration in MIGRATIONS.sqlite {
+            file.execute(migration.sql);
+        }
+        for sql in [HAS_UNAUDITED, UNAUDITED] {
+            let plan = file.plan(for_sqlite(sql));
+            assert!(plan.contains("stanchion_guard_unaudited_entries"), "{plan}");
+        }
         for sql in [CURRENT, HISTORY] {
             let plan = file.plan(for_sqlite(sql));
             assert!(plan.contains("SEARCH") && !plan.contains("SCAN"), "{plan}");

@@ -246,6 +246,11 @@ impl Mitigations {
         backend::history(&self.0.store, before.unwrap_or(Uuid::max()), limit).await
     }
 
+    /// Whether the database has entries for [`take_unaudited`](crate::take_unaudited).
+    pub async fn has_unaudited(&self) -> Result<bool, StoreError> {
+        backend::has_unaudited(&self.0.store).await
+    }
+
     fn now_us(&self) -> u64 {
         self.0.store.clock().coarse_us()
     }

@@ -257,6 +257,7 @@ impl Registry {
     }
 
     /// Deletes a limit with its overrides, and returns the version of the change. A new limit with its name gets new buckets.
+    /// `if_changed` is as for [`Edit::if_changed`].
     ///
     /// # Errors
     /// As for [`Registry::put`], and [`RegistryError::NotFound`].
@@ -264,12 +265,13 @@ impl Registry {
         &self,
         name: &LimitName,
         precondition: &Precondition,
+        if_changed: Vec<Query>,
     ) -> Result<i64, RegistryError> {
         if self.is_fixed(name) {
             return Err(RegistryError::Fixed);
         }
         let change = LimitChange::begin(&self.0.store, name).await?;
-        let version = change.delete(precondition).await?;
+        let version = change.if_changed(if_changed).delete(precondition).await?;
         self.reload_soon().await;
         Ok(version)
     }
@@ -361,6 +363,13 @@ impl Edit<'_> {
     /// Those of the database.
     pub async fn current(&mut self) -> Result<Option<Stored>, StoreError> {
         self.change.find().await
+    }
+
+    /// Adds statements that run last in the transaction, such as the insert of an audit entry. They are skipped if nothing changes.
+    #[must_use]
+    pub fn if_changed(mut self, queries: Vec<Query>) -> Self {
+        self.change = self.change.if_changed(queries);
+        self
     }
 
     /// Like [`Registry::put`], and stores the requests that the limit covers; see [`Placing`].

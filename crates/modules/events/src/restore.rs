@@ -16,6 +16,7 @@ pub fn pause_restored(backup: &Connection, id: Uuid, at: Timestamp) -> Result<()
             credential: "stanchion restore".to_owned(),
             author: None,
             reason: Some("the database was restored from a backup".to_owned()),
+            ..Origin::default()
         };
         let server = String::new();
         let action = Action::Set(switch, false);

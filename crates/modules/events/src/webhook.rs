@@ -23,6 +23,8 @@ use stanchion_http_client::AddressPolicy;
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_stock::QUANTITY_TOPIC;
 use stanchion_store::{Store, StoreError};
+use stanchion_web::audit::{Action, Entry};
+use stanchion_web::auth::Caller;
 use stanchion_web::{Problem, ProblemKind};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
@@ -217,14 +219,15 @@ impl Webhook {
     }
 
     /// Drops the waiting events. The subscriber gets `feed.gap` instead.
-    pub(crate) async fn skip(&self) -> Result<(), Problem> {
+    pub(crate) async fn skip(&self, by: &Caller) -> Result<(), Problem> {
         let mut state = self.row.read().await?.ok_or(ProblemKind::NOT_FOUND)?;
         state.cursor = Cursor::after_gap(&self.row.store).await?;
-        Ok(self.row.replace(&state).await?)
+        let entry = Entry::new(by, Action::WebhookSkipped).named_target(&self.row.name);
+        Ok(self.row.replace(&state, entry).await?)
     }
 
     /// Moves the cursor back to a point in time, and never forward.
-    pub(crate) async fn replay(&self, since: Timestamp) -> Result<(), Problem> {
+    pub(crate) async fn replay(&self, since: Timestamp, by: &Caller) -> Result<(), Problem> {
         let store = &self.row.store;
         let now = self.clock().now();
         let earliest = now.saturating_sub(store.config().feed_retention);
@@ -247,7 +250,10 @@ impl Webhook {
                 state.cursor = Cursor { position, gap };
             }
         }
-        Ok(self.row.replace(&state).await?)
+        let entry = Entry::new(by, Action::WebhookReplayed)
+            .named_target(&self.row.name)
+            .detail("since", since.to_string());
+        Ok(self.row.replace(&state, entry).await?)
     }
 
     /// Sends a test event. Its result is logged, and has no effect on other events.

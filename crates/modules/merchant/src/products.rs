@@ -26,6 +26,7 @@ use stanchion_shop::{ATTEMPTS, Shop, ShopError};
 use stanchion_store::Tx;
 use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
 use stanchion_storefront::{CatalogCache, Freshness, Written};
+use stanchion_web::audit;
 use stanchion_web::auth::Caller;
 use stanchion_web::idempotency::{KeyedResponse, run_once};
 use tokio::sync::{Mutex, Notify};
@@ -297,8 +298,27 @@ impl Products {
     ///
     /// # Errors
     /// Those of `Catalog::put_market`.
-    pub async fn put_market(&self, key: &str, edit: MarketEdit) -> Result<SavedMarket, ShopError> {
-        let put = async { Ok(self.shop.catalog().put_market(key, edit).await?) };
+    pub async fn put_market(
+        &self,
+        key: &str,
+        edit: MarketEdit,
+        by: &Caller,
+    ) -> Result<SavedMarket, ShopError> {
+        // Only an edit without a version can create a market, and only one with a version can change it.
+        let action = match edit.version {
+            None => audit::Action::MarketCreated,
+            Some(_) => audit::Action::MarketUpdated,
+        };
+        let entry = audit::Entry::new(by, action)
+            .named_target(key)
+            .details(edit.fields.clone());
+        let put = async {
+            Ok(self
+                .shop
+                .catalog()
+                .put_market(key, edit, entry.into_queries())
+                .await?)
+        };
         let written = Written {
             has_market: true,
             ..Vec::new().into()

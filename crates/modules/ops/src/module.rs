@@ -1,9 +1,13 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_web::{Host, Module, ProblemKind, Route};
 
 use crate::{Ops, OpsProblem, collector, upkeep};
+
+/// Longest time for which a stopping server tries to write its counts of refused requests.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[async_trait]
 impl Module for Ops {
@@ -29,12 +33,15 @@ impl Module for Ops {
                     provider.follow().await;
                 });
         }
+        host.audit_log.start(&host.background, &config.audit_log);
         upkeep::start_cleanup(host);
         upkeep::observe_process(host, &config.metrics, config.directories.clone());
         collector::start(self)
     }
 
     async fn stop(&self) {
-        collector::save(&self.incidents).await;
+        let flush = tokio::time::timeout(FLUSH_TIMEOUT, self.host.audit_log.flush_counts());
+        let (_lost_without_the_database, ()) =
+            tokio::join!(flush, collector::save(&self.incidents));
     }
 }

@@ -8,6 +8,7 @@ use stanchion_guard::Switch;
 use stanchion_incident::ingest::Tap;
 use stanchion_limiter::Limiter;
 use stanchion_store::Migrations;
+use stanchion_web::audit::AuditLogSection;
 use stanchion_web::auth::Authenticator;
 use stanchion_web::auth::oidc::Provider;
 use stanchion_web::people::{People, SignInMethods};
@@ -42,6 +43,8 @@ pub struct Ops {
 pub struct OpsConfig {
     /// `[incident]`.
     pub incident: IncidentSection,
+    /// `[audit_log]`.
+    pub audit_log: AuditLogSection,
     /// `telemetry.service_name`.
     pub service_name: String,
     /// Source of `/metrics`.

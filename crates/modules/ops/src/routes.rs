@@ -1,6 +1,7 @@
 //! The routes for operators, monitoring and browsers.
 
 mod alerts;
+mod audit_log;
 mod docs;
 mod drill;
 mod healthz;
@@ -60,6 +61,12 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         Route::new(routes!(drill::get_drill), Operator, Control),
         Route::new(routes!(drill::put_drill), Operator, Control),
         Route::new(routes!(overview::get_overview), Operator, Control).compressed(),
+        Route::new(
+            routes!(audit_log::list_audit_entries),
+            Key(Scope::Ops),
+            Lists,
+        )
+        .compressed(),
         Route::new(routes!(keys::current::get_current_key), AnyKey, Control),
         Route::new(routes!(keys::list::list_keys), Key(Scope::Ops), Control).compressed(),
         Route::new(routes!(keys::revoke::revoke_key), Key(Scope::Ops), Control),

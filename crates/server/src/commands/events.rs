@@ -67,6 +67,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         credential: "stanchion events".to_owned(),
         author,
         reason: None,
+        ..Origin::default()
     };
     let is_enabled = arguments.verb == Verb::Resume;
     if let Some(name) = arguments.webhook.filter(|_| is_enabled) {

@@ -138,9 +138,9 @@ async fn create(keys: &Keys, new: NewKey, json: bool) -> anyhow::Result<()> {
 
 async fn revoke(keys: &Keys, id: Uuid, descendants: bool, json: bool) -> anyhow::Result<()> {
     let (revoked, valid) = if descendants {
-        (keys.revoke_with_descendants(id).await?, Vec::new())
+        (keys.revoke_with_descendants(id, None).await?, Vec::new())
     } else {
-        let revoked = keys.revoke(id).await?;
+        let revoked = keys.revoke(id, None).await?;
         (usize::from(revoked), keys.descendants(id).await?)
     };
     if revoked == 0 && valid.is_empty() {
@@ -178,9 +178,11 @@ async fn adopt_secret(store: &Store, keys: &Keys, revoke: bool, json: bool) -> a
         "changing the secret invalidates all API keys ({count} not revoked): confirm with `--revoke-keys`"
     );
     for key in &revoked {
-        keys.revoke(key.id).await?;
+        keys.revoke(key.id, None).await?;
     }
-    secret::write(store, true).await?;
+    if changes {
+        secret::replace(store).await?;
+    }
     if json {
         return print_json(&json!({ "changed": changes, "keys": count }));
     }

@@ -6,7 +6,9 @@ use anyhow::Context as _;
 use clap::{Args, ValueEnum as _};
 use rusqlite::Connection;
 use stanchion_catalog::unreadable_in_file;
+use stanchion_kernel::Timestamp;
 use stanchion_store::objects::{IfAlive, ObjectsError};
+use stanchion_web::audit::{Action, Actor, Entry};
 
 use super::backup::{MAX_UNREADABLE, Report};
 use super::{Session, print_json, table};
@@ -53,6 +55,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         let objects = (session.config.media.store.reveal(), &variables[..]);
         Some(Target::open(config, sources, objects).await?)
     };
+    let backed_up_at = archive.manifest().await?.created_at;
     let mut unreadable = Ok(Vec::new());
     let prepare = |file: &Connection| {
         unreadable = unreadable_in_file(file, MAX_UNREADABLE);
@@ -60,6 +63,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         let now = session.clock.now();
         revived = revived::list_and_end(file, &arguments.end, id, now)?;
         secret::check_backup(file, configured.as_deref())?;
+        audit_entry(backed_up_at, &arguments.end).record_offline(file, now)?;
         Ok(stanchion_events::pause_restored(file, id, now)?)
     };
     let mut report = Report::start(session, arguments.json);
@@ -69,6 +73,9 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     // The summary reports a closed output.
     let _closed = print_revived(&revived, &arguments);
     if !arguments.check {
+        eprintln!(
+            "note: the audit log has lost its entries after {backed_up_at}, so it does not show which access was revoked since then"
+        );
         note_pause(session);
         claim_images(session).await?;
     }
@@ -87,6 +94,17 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     } else {
         ExitCode::FAILURE
     })
+}
+
+fn audit_entry(backed_up_at: Timestamp, ends: &[End]) -> Entry {
+    let ended: Vec<String> = ends
+        .iter()
+        .filter_map(End::to_possible_value)
+        .map(|end| end.get_name().to_owned())
+        .collect();
+    Entry::new(Actor::command_line(), Action::BackupRestored)
+        .detail("entries_lost_after", backed_up_at.to_string())
+        .detail("ended", ended)
 }
 
 fn note_pause(session: &Session) {

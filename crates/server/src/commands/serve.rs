@@ -124,7 +124,7 @@ async fn serve(
 async fn revoke_demo_key(keys: &Keys, key: Option<ApiKey>) {
     if let Some(key) = key {
         let _next_demo_revokes_it =
-            timeout(REVOKE_TIMEOUT, keys.revoke_with_descendants(key.id)).await;
+            timeout(REVOKE_TIMEOUT, keys.revoke_with_descendants(key.id, None)).await;
     }
 }
 

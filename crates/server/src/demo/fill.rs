@@ -70,7 +70,7 @@ pub(crate) async fn prepare(
     }
     // The keys of a server that has crashed are useless, but lists would show them as valid.
     for id in earlier {
-        keys.revoke_with_descendants(id).await?;
+        keys.revoke_with_descendants(id, None).await?;
     }
     scopes.push(MARK.to_owned());
     Ok((new_key(keys, scopes).await?, is_new))

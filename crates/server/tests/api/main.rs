@@ -23,6 +23,7 @@ macro_rules! on_both_databases {
 }
 
 mod access;
+mod audit_log;
 mod bad_input;
 mod caching;
 mod calendar_quotas;

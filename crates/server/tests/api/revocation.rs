@@ -50,7 +50,7 @@ async fn a_revoked_key_cannot_continue_an_import() {
         if lines.len() > 1 {
             let _ = import.until("\"line\":2").await;
         }
-        assert!(world.keys.revoke(id(&key)).await.unwrap());
+        assert!(world.keys.revoke(id(&key), None).await.unwrap());
         let response = import.rest().await;
         assert_contains(&response, "/problems/unauthenticated");
         assert_eq!(response.contains("summary"), lines.len() > 1, "{response}");
@@ -93,7 +93,7 @@ async fn a_revoked_key_cannot_continue_to_wait_for_jobs() {
     let claim = tokio::spawn(claim.fetch());
     let revoke = async {
         hold("the claim is waiting", Duration::from_millis(300)).await;
-        world.keys.revoke(id(&key)).await.unwrap()
+        world.keys.revoke(id(&key), None).await.unwrap()
     };
     assert!(revoke.await);
     problem(claim.await.unwrap(), "unauthenticated").await;
@@ -122,7 +122,7 @@ async fn a_revoked_key_cannot_continue_an_export() {
     let export = world.get_as(&key, "/v1/catalog/export");
     let export = export.fetch().await;
     assert_eq!(export.status(), StatusCode::OK);
-    world.keys.revoke(id(&key)).await.unwrap();
+    world.keys.revoke(id(&key), None).await.unwrap();
     hold("the client does not read", Duration::from_secs(3)).await;
     let read = export.bytes().await;
     assert!(

@@ -330,6 +330,13 @@ fn text(value: ValueRef<'_>) -> String {
     }
 }
 
+async fn wait_for_recorded_switches(server: &Server, count: usize) {
+    let has_all = |page: &Value| page["items"].as_array().map(Vec::len) == Some(count);
+    server
+        .until("/v1/audit-log?action=switch.set", has_all)
+        .await;
+}
+
 /// Each hop backs up a running server and restores the backup to another database.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
@@ -345,6 +352,7 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     paths.extend(fill_orders(&server).await);
     let is_counted = |report: &Value| report["pending_orders"] == 0;
     server.until("/v1/reports/sales", is_counted).await;
+    wait_for_recorded_switches(&server, 1).await;
     let rare = include_str!("backup/rare_rows.sql");
     site.connect().execute_batch(rare).expect("rare rows");
     let before = state(&server, &paths).await;
@@ -352,7 +360,7 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     let rendition = before[1]["renditions"][0]["url"].as_str().expect("a URL");
     let mut etags = vec![etag(&server, &paths[0]).await];
 
-    for next in [postgres.url(), "sqlite:moved.db"] {
+    for (next, switches) in [(postgres.url(), 5), ("sqlite:moved.db", 9)] {
         let backup = format!("backup-of-{}", name(database));
         succeed(process(directory, database, &["backup", &backup])).await;
         server.stop().await;
@@ -361,6 +369,7 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
         succeed(process(directory, next, &["audit"])).await;
         succeed(process(directory, next, &["events", "resume"])).await;
         server = serve(directory, next, &key).await;
+        wait_for_recorded_switches(&server, switches).await;
         assert_eq!(state(&server, &paths).await, before, "{database} to {next}");
         assert_eq!(server.status(rendition).await, 200);
         assert_eq!(server.json("/v1/products/tent").await["slug"], "moss-tent");
@@ -378,6 +387,10 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     let trail = last.get_mut("stanchion_guard_entries").expect("a table");
     let hops = trail.extract_if(.., |row| row.contains("\"stanchion "));
     assert_eq!(hops.count(), 8);
+    // The audit log has those changes too, and both restores.
+    let log = last.get_mut("stanchion_web_audit_log").expect("a table");
+    let hops = log.extract_if(.., |row| !first["stanchion_web_audit_log"].contains(row));
+    assert_eq!(hops.count(), 10);
     let empty = first.iter().filter(|(_, rows)| rows.is_empty());
     let empty: Vec<&str> = empty.map(|(table, _)| table.as_str()).collect();
     // A new table needs a row in this test, or an exclusion in `src/backup/schema.rs`.

@@ -1,6 +1,7 @@
 //! Integration tests of the server, one module per subject.
 
 mod alerts;
+mod audit_log;
 mod audits;
 mod backup;
 mod bulk_changes;

@@ -11,11 +11,9 @@ CREATE TABLE stanchion_web.audit_log (
     target text COLLATE "C",
     target_name text,
     -- A JSON object.
-    details text NOT NULL,
-    -- The row of `stanchion_guard.entries` that this one was copied from.
-    guard_entry uuid
+    details text NOT NULL
 );
 CREATE INDEX audit_log_by_action ON stanchion_web.audit_log (action, id);
 CREATE INDEX audit_log_by_actor ON stanchion_web.audit_log (actor, id);
 CREATE INDEX audit_log_by_target ON stanchion_web.audit_log (target, id);
-CREATE UNIQUE INDEX audit_log_by_guard_entry ON stanchion_web.audit_log (guard_entry) WHERE guard_entry IS NOT NULL;
+CREATE INDEX audit_log_by_time ON stanchion_web.audit_log (occurred_at);

@@ -11,11 +11,9 @@ CREATE TABLE stanchion_web_audit_log (
     target TEXT,
     target_name TEXT,
     -- A JSON object.
-    details TEXT NOT NULL,
-    -- The row of `stanchion_guard_entries` that this one was copied from.
-    guard_entry BLOB
+    details TEXT NOT NULL
 ) STRICT;
 CREATE INDEX stanchion_web_audit_log_by_action ON stanchion_web_audit_log (action, id);
 CREATE INDEX stanchion_web_audit_log_by_actor ON stanchion_web_audit_log (actor, id);
 CREATE INDEX stanchion_web_audit_log_by_target ON stanchion_web_audit_log (target, id);
-CREATE UNIQUE INDEX stanchion_web_audit_log_by_guard_entry ON stanchion_web_audit_log (guard_entry) WHERE guard_entry IS NOT NULL;
+CREATE INDEX stanchion_web_audit_log_by_time ON stanchion_web_audit_log (occurred_at_us);

@@ -8,4 +8,4 @@ WHERE id IN (
     SELECT id FROM family JOIN stanchion_web.keys AS member USING (id)
     WHERE member.revoked_at IS NULL ORDER BY id LIMIT $3
 )
-RETURNING id
+RETURNING id, name

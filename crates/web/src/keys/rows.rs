@@ -135,13 +135,13 @@ pub(super) async fn created_by_person(
     list.read(store, |row| row.get("id")).await
 }
 
-/// Revokes up to `limit` of the key and its descendants, and returns their ids.
+/// Revokes up to `limit` of the key and its descendants, and returns their ids and names.
 pub(super) async fn revoke(
     tx: &mut Tx,
     id: Uuid,
     with_descendants: bool,
     limit: u32,
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<(Uuid, String)>, StoreError> {
     // No key can be created until the commit. Otherwise a descendant could create one that the statement does not see. SQLite has only
     // one writer anyway.
     if matches!(tx.kind(), TxKind::Postgres(_)) {
@@ -152,7 +152,9 @@ pub(super) async fn revoke(
         .bind(id)
         .bind(with_descendants)
         .bind(i64::from(limit));
-    revoke.run_in(tx, |row| row.get("id")).await
+    revoke
+        .run_in(tx, |row| Ok((row.get("id")?, row.lossy_text("name")?)))
+        .await
 }
 
 fn hash(row: &Row<'_>) -> Result<[u8; 32], StoreError> {

@@ -46,7 +46,7 @@ impl<'a> RequestScope<'a> {
         let trace = context.text();
         let span = tracing::info_span!(
             "http.request",
-            otel.name = route.span_name,
+            otel.name = &*route.span_name,
             otel.kind = "server",
             http.request.method = request.method().as_str(),
             http.route = route.info.path,

@@ -13,6 +13,7 @@ use super::bodies::BodyBudget;
 use super::metrics::{RouteMetrics, SharedMetrics};
 use super::permits::{Admission, CallerStreams};
 use super::security_headers::SecurityHeaders;
+use crate::audit::AuditLog;
 use crate::auth::{Access, Authenticator};
 use crate::client_addr::TrustedProxies;
 use crate::config::HttpConfig;
@@ -51,6 +52,7 @@ pub(crate) struct Shared {
     pub(super) services: MiddlewareConfig,
     pub(super) config: Arc<HttpConfig>,
     pub(super) guard: Guard,
+    pub(super) audit_log: AuditLog,
     pub(super) store: Store,
     pub(super) clock: Clock,
     pub(super) ids: Ids,
@@ -100,6 +102,7 @@ impl Shared {
             services,
             config: Arc::clone(config),
             guard: host.guard.clone(),
+            audit_log: host.audit_log.clone(),
             store: host.store.clone(),
             clock: host.clock.clone(),
             ids: Ids::new(host.clock.clone(), trace_ids.clone()),
@@ -117,7 +120,7 @@ impl Shared {
 /// Properties, limits and metrics of a route.
 pub(super) struct RouteState {
     pub(super) info: RouteInfo,
-    pub(super) span_name: String,
+    pub(super) span_name: Arc<str>,
     /// `None` if mitigations cannot limit the route.
     pub(super) traffic: Option<Arc<stanchion_guard::Route>>,
     /// `None` for routes whose latency is not monitored.
@@ -143,7 +146,7 @@ impl RouteState {
         Self {
             sampler: is_monitored.then(|| shared.services.sampler.route(&name)),
             traffic: shared.guard.mitigations.route(name.clone(), info.class),
-            span_name: name,
+            span_name: name.into(),
             metrics: RouteMetrics::new(info.method, &info.path),
             limits: shared.services.stored_limits.add_route(&info, limits),
             info,

@@ -3,7 +3,7 @@
 use std::any::Any;
 
 use axum::extract::Request;
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
 use stanchion_guard::Slot;
@@ -13,6 +13,7 @@ use super::admission::Client;
 use super::bodies::BodyPermit;
 use super::permits::CallerPermit;
 use super::state::Middleware;
+use crate::audit::Refusal;
 use crate::auth::{Access, Caller, Identity};
 use crate::authority::Authority;
 use crate::body;
@@ -82,6 +83,24 @@ impl Middleware {
         let stored = self.route.limits.with_stored();
         let limits = stored.as_deref().unwrap_or(&self.route.limits.fixed);
         limits.refund_collective(limiter, is_anonymous, cost).await;
+    }
+
+    /// Counts a failed sign-in or a refused request for the audit log. Most guesses of a password end at its rate limit, so that counts too.
+    pub(super) fn count_if_refused(&self, status: StatusCode, identity: &Identity, client: Client) {
+        let log = &self.shared.audit_log;
+        let refusals = match (status, self.route.info.kind) {
+            (
+                StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::TOO_MANY_REQUESTS,
+                RouteKind::SignIn,
+            ) => &log.failed_sign_ins,
+            (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, _) => &log.refused_requests,
+            _ => return,
+        };
+        refusals.add(&Refusal {
+            address: client.address,
+            identity,
+            route: &self.route.span_name,
+        });
     }
 
     /// Rejects a request that exceeds a limit that an operator has set for a time.

@@ -146,7 +146,7 @@ async fn a_revoked_key_is_rejected_immediately_here_and_within_a_second_elsewher
     for _ in 0..50 {
         assert!(is_good(&here, &key).await && is_good(&there, &key).await);
     }
-    assert!(here.revoke(key.record.id).await.unwrap());
+    assert!(here.revoke(key.record.id, None).await.unwrap());
     assert!(!is_good(&here, &key).await);
     // The documented limit is one second. The rest is for a busy machine.
     eventually(
@@ -156,7 +156,7 @@ async fn a_revoked_key_is_rejected_immediately_here_and_within_a_second_elsewher
     )
     .await;
     assert!(
-        !here.revoke(key.record.id).await.unwrap(),
+        !here.revoke(key.record.id, None).await.unwrap(),
         "there is nothing left to revoke"
     );
     tasks.iter().for_each(tokio::task::JoinHandle::abort);
@@ -167,7 +167,7 @@ async fn a_revoked_key_is_rejected_elsewhere_without_the_feed(database: TestData
     let there = database.keys().await;
     let key = create(&here, "till", None).await;
     assert!(is_good(&there, &key).await);
-    here.revoke(key.record.id).await.unwrap();
+    here.revoke(key.record.id, None).await.unwrap();
     assert!(
         !is_good(&there, &key).await,
         "nobody follows the feed there, so nothing is cached"
@@ -254,7 +254,7 @@ async fn only_new_credentials_may_be_guesses(database: TestDatabase) {
 async fn an_invalid_key_creates_no_key(database: TestDatabase) {
     let here = database.keys().await;
     let revoked = create(&here, "revoked", None).await;
-    here.revoke(revoked.record.id).await.unwrap();
+    here.revoke(revoked.record.id, None).await.unwrap();
     let expired = create(&here, "expired", Some(Duration::from_micros(1))).await;
     for creator in [revoked, expired] {
         let child = here.create(new("child", None, Some(&creator))).await;
@@ -270,14 +270,14 @@ async fn the_descendants_of_a_key_are_listed_and_revoked(database: TestDatabase)
     let child = create_by(&here, &root, None).await;
     let grandchild = create_by(&here, &child, None).await;
     let unrelated = create_by(&here, &other, None).await;
-    assert!(here.revoke(root.record.id).await.unwrap());
+    assert!(here.revoke(root.record.id, None).await.unwrap());
     let listed = here.descendants(root.record.id).await.unwrap();
     assert_eq!(listed, [child.record.clone(), grandchild.record.clone()]);
     assert!(is_good(&here, &child).await && is_good(&here, &grandchild).await);
 
     // The key between the root and its last descendant is revoked already.
-    assert!(here.revoke(child.record.id).await.unwrap());
-    let revoked = here.revoke_with_descendants(root.record.id).await;
+    assert!(here.revoke(child.record.id, None).await.unwrap());
+    let revoked = here.revoke_with_descendants(root.record.id, None).await;
     assert_eq!(revoked.unwrap(), 1);
     assert!(!is_good(&here, &grandchild).await);
     assert!(is_good(&here, &unrelated).await);
@@ -296,7 +296,9 @@ async fn a_revocation_finds_keys_that_descendants_create_concurrently(database: 
             newest = next;
         }
     });
-    here.revoke_with_descendants(root.record.id).await.unwrap();
+    here.revoke_with_descendants(root.record.id, None)
+        .await
+        .unwrap();
     creation.await.unwrap();
     assert!(here.descendants(root.record.id).await.unwrap().is_empty());
 }

@@ -48,6 +48,7 @@ pub struct SavedMarket {
 
 impl Catalog {
     /// Creates or changes a market, and announces that in the change feed. An edit that changes nothing keeps the version.
+    /// Otherwise the statements `if_changed` run last in its transaction, such as the insert of an audit entry.
     ///
     /// # Errors
     /// [`CatalogError::Invalid`], [`CatalogError::VersionRequired`], [`CatalogError::VersionChanged`] or
@@ -56,6 +57,7 @@ impl Catalog {
         &self,
         key: &str,
         edit: MarketEdit,
+        if_changed: Vec<Query>,
     ) -> Result<SavedMarket, CatalogError> {
         check_key(key)?;
         let markets = self.markets().await?;
@@ -93,6 +95,9 @@ impl Catalog {
             ));
         }
         let market = save(&mut tx, key, fields).await?;
+        for query in if_changed {
+            query.run_in(&mut tx, |_| Ok(())).await?;
+        }
         tx.commit().await?;
         Ok(SavedMarket { market, is_new })
     }

@@ -1,3 +1,4 @@
+use std::net::IpAddr;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -44,10 +45,16 @@ pub enum Action {
 }
 
 /// Author and reason of an action.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub struct Origin {
     /// Verified identity of the caller.
     pub credential: String,
+    /// Name of that person or API key. Release 0.2 neither writes nor reads it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub credential_name: Option<String>,
+    /// The caller's address. Release 0.2 neither writes nor reads it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<IpAddr>,
     /// Name that the caller has stated: one line of 1 to 500 characters.
     pub author: Option<String>,
     /// One line of 1 to 500 characters. It is required for the start of a mitigation.
@@ -67,6 +74,15 @@ pub struct Entry {
     pub action: Action,
     /// Author and reason.
     pub origin: Origin,
+}
+
+impl Entry {
+    /// Whether the same caller sets a switch to the same value again. Starting a mitigation again is a change, because it then ends later.
+    pub(crate) fn repeats(&self, previous: &Self) -> bool {
+        matches!(self.action, Action::Set(..))
+            && self.action == previous.action
+            && self.origin.credential == previous.origin.credential
+    }
 }
 
 impl Effect {
@@ -108,7 +124,8 @@ impl Origin {
     /// Start of the credential of a server that acts by itself. Its mitigations give way to every decision of an operator.
     pub const AUTOMATIC: &str = "investigator:";
 
-    pub(crate) fn is_automatic(&self) -> bool {
+    /// Whether a server has acted by itself.
+    pub fn is_automatic(&self) -> bool {
         self.credential.starts_with(Self::AUTOMATIC)
     }
 

@@ -39,6 +39,7 @@ fn origin() -> Origin {
         credential: "key".to_owned(),
         author: None,
         reason: Some("test".to_owned()),
+        ..Origin::default()
     }
 }
 

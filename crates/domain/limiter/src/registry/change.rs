@@ -19,6 +19,8 @@ pub(super) const DELETE: [&str; 3] = [
 ];
 pub(super) const DELETE_OVERRIDE: &str =
     "DELETE FROM stanchion_limiter.overrides WHERE name = $1 AND key = $2 RETURNING key";
+const SAME_OVERRIDE: &str = "SELECT key FROM stanchion_limiter.overrides
+    WHERE name = $1 AND key = $2 AND tokens = $3 AND period_us = $4 AND burst = $5";
 
 /// A change of one limit in progress. It is rolled back unless one of its methods succeeds.
 pub(super) struct LimitChange {
@@ -28,6 +30,8 @@ pub(super) struct LimitChange {
     version: i64,
     /// Version of the limit before it; `None` if the limit is not stored.
     current: Option<i64>,
+    /// The caller's statements, which run last, and only if something changes.
+    if_changed: Vec<Query>,
 }
 
 impl LimitChange {
@@ -44,7 +48,13 @@ impl LimitChange {
             name,
             version,
             current,
+            if_changed: Vec::new(),
         })
+    }
+
+    pub(super) fn if_changed(mut self, queries: Vec<Query>) -> Self {
+        self.if_changed = queries;
+        self
     }
 
     /// Reads the limit. An invalid row counts as missing, so that it can be replaced.
@@ -80,7 +90,7 @@ impl LimitChange {
             return Err(RegistryError::QuotaChanged);
         }
         // Any application could run up debts while the limit was for checks. Without its history, the limit gets new buckets.
-        if placement.is_some() && old.is_some_and(|old| old.placement.is_none()) {
+        if placement.is_some() && old.as_ref().is_some_and(|old| old.placement.is_none()) {
             let delete = self.query("limit_delete", DELETE_HISTORY);
             delete.run_in(&mut self.tx, |_| Ok(())).await?;
         }
@@ -101,6 +111,9 @@ impl LimitChange {
             .bind(row.quota_period)
             .bind(row.quota_time_zone);
         let stored = only(put.run_in(&mut self.tx, stored).await?)?;
+        if old.is_some_and(|old| old.limit == stored.limit && old.placement == stored.placement) {
+            self.if_changed.clear();
+        }
         let kind = if is_new { Kind::Created } else { Kind::Updated };
         self.commit(kind).await?;
         Ok((stored, is_new))
@@ -141,9 +154,16 @@ impl LimitChange {
             None => (of_key(DELETE_OVERRIDE), RegistryError::NotFound),
             Some(_) if self.current.is_none() && !is_fixed => return Err(RegistryError::NotFound),
             Some(row) => {
-                let numbers = [row.tokens, row.period_us, row.burst, MAX_OVERRIDES];
+                let numbers = [row.tokens, row.period_us, row.burst];
+                let same = numbers.into_iter().fold(of_key(SAME_OVERRIDE), Query::bind);
+                if !same.run_in(&mut self.tx, |_| Ok(())).await?.is_empty() {
+                    self.if_changed.clear();
+                }
                 let put = of_key(include_str!("put_override.sql"));
-                let put = numbers.into_iter().fold(put, Query::bind);
+                let put = numbers
+                    .into_iter()
+                    .fold(put, Query::bind)
+                    .bind(MAX_OVERRIDES);
                 (put, RegistryError::TooManyOverrides)
             }
         };
@@ -183,6 +203,9 @@ impl LimitChange {
             state: None,
         };
         append(&mut self.tx, vec![change]).await?;
+        for query in self.if_changed {
+            query.run_in(&mut self.tx, |_| Ok(())).await?;
+        }
         self.tx.commit().await?;
         Ok(self.version)
     }

@@ -59,7 +59,8 @@ impl Registry {
     }
 
     /// Gives a key of a limit the rate and burst of `by`, or with `None` those of the limit again. The key keeps its debt, or the
-    /// tokens that fit. The change reaches other servers like [`Registry::put`].
+    /// tokens that fit. The change reaches other servers like [`Registry::put`]. `if_changed` is as for
+    /// [`Edit::if_changed`](super::Edit::if_changed).
     ///
     /// # Errors
     /// [`RegistryError::NotFound`], [`RegistryError::TooManyOverrides`], and errors of the database, also for an invalid key.
@@ -68,11 +69,15 @@ impl Registry {
         name: &LimitName,
         key: &str,
         by: Option<&Limit>,
+        if_changed: Vec<Query>,
     ) -> Result<(), RegistryError> {
         let row = by.map(LimitRow::of).transpose()?;
         let limiter = &self.0.limiter;
         let change = LimitChange::begin(&self.0.store, name).await?;
-        change.set_override(key, row, self.is_fixed(name)).await?;
+        change
+            .if_changed(if_changed)
+            .set_override(key, row, self.is_fixed(name))
+            .await?;
         self.reload_soon().await;
         // Otherwise the store would drop the bucket when it is full at the former rate.
         if let Some(limit) = limiter.limit(name)

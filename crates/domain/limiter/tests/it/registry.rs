@@ -39,7 +39,9 @@ async fn put(registry: &Registry, limit: Limit) -> (Stored, bool) {
 }
 
 async fn delete(registry: &Registry, name: &str) -> i64 {
-    let deleted = registry.delete(&named(name), &Precondition::None).await;
+    let deleted = registry
+        .delete(&named(name), &Precondition::None, Vec::new())
+        .await;
     deleted.expect("deleted")
 }
 
@@ -64,7 +66,7 @@ async fn invalid_rows_are_skipped_and_can_be_deleted(url: &str) {
     let bad = limit("bad", 1);
     put(&registry, limit("good", 1)).await;
     put(&registry, bad.clone()).await;
-    let set = async |by| registry.set_override(bad.name(), "k", by).await;
+    let set = async |by| registry.set_override(bad.name(), "k", by, Vec::new()).await;
     set(Some(&bad)).await.expect("stored");
     for table in ["limits", "overrides"] {
         let edit = |mark| {
@@ -146,13 +148,19 @@ async fn a_change_can_require_a_version(url: &str) {
         panic!("{outdated:?}")
     };
     assert_eq!(current, Some(second.version));
-    let outdated = registry.delete(&named("a"), &requires_first).await;
+    let outdated = registry
+        .delete(&named("a"), &requires_first, Vec::new())
+        .await;
     assert_matches!(outdated, Err(RegistryError::Conflict { .. }));
     assert_eq!(registry.get(&named("a")).await.expect("read"), Some(second));
-    let deleted = registry.delete(&named("a"), &Precondition::Exists).await;
+    let deleted = registry
+        .delete(&named("a"), &Precondition::Exists, Vec::new())
+        .await;
     deleted.expect("deleted");
     assert_eq!(registry.limiter().limit(&named("a")), None);
-    let again = registry.delete(&named("a"), &Precondition::None).await;
+    let again = registry
+        .delete(&named("a"), &Precondition::None, Vec::new())
+        .await;
     assert_matches!(again, Err(RegistryError::NotFound));
 }
 
@@ -238,7 +246,9 @@ async fn a_limit_of_the_configuration_cannot_be_changed(url: &str) {
     assert_eq!(bursts, [7, 1]);
     let refused = registry.put(limit("a", 2), &Precondition::None).await;
     assert_matches!(refused, Err(RegistryError::Fixed));
-    let refused = registry.delete(&named("a"), &Precondition::None).await;
+    let refused = registry
+        .delete(&named("a"), &Precondition::None, Vec::new())
+        .await;
     assert_matches!(refused, Err(RegistryError::Fixed));
 }
 
@@ -267,7 +277,10 @@ async fn overrides_are_bounded_and_deleted_with_their_limit(url: &str) {
     let there = registry(&store, Vec::new());
     let name = named("mails");
     let larger = limit("mails", 9);
-    let set = async |key| here.set_override(&name, key, Some(&larger)).await;
+    let set = async |key| {
+        here.set_override(&name, key, Some(&larger), Vec::new())
+            .await
+    };
     assert_matches!(set("vip").await, Err(RegistryError::NotFound));
     put(&here, limit("mails", 1)).await;
     set("vip").await.expect("stored");
@@ -284,7 +297,10 @@ async fn overrides_are_bounded_and_deleted_with_their_limit(url: &str) {
     .await;
     assert_matches!(set("new").await, Err(RegistryError::TooManyOverrides));
     set("vip").await.expect("replaced");
-    assert_matches!(here.set_override(&name, "vip", None).await, Ok(()));
+    assert_matches!(
+        here.set_override(&name, "vip", None, Vec::new()).await,
+        Ok(())
+    );
     set("new").await.expect("stored");
     delete(&here, "mails").await;
     assert_eq!(here.overrides().await.expect("listed"), []);
@@ -296,7 +312,7 @@ async fn a_change_of_a_limit_does_not_fill_the_lost_bucket_of_an_override(url: &
     let slow = crate::calls::daily("mails", 9);
     put(&registry(&store, Vec::new()), fast(1)).await;
     let restarted = registry(&store, Vec::new());
-    let set = restarted.set_override(slow.name(), "k", Some(&slow));
+    let set = restarted.set_override(slow.name(), "k", Some(&slow), Vec::new());
     set.await.expect("stored");
     put(&restarted, fast(2)).await;
     let limiter = restarted.limiter();

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use stanchion_brokers::Endpoint;
 use stanchion_guard::Name;
 use stanchion_store::Tx;
+use stanchion_web::audit::{self, Action, Entry};
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::json::not_null;
 use stanchion_web::{Problem, ProblemKind};
@@ -110,11 +111,23 @@ impl Registry {
         if kept.is_none() {
             definition.secret_set_by = Some(caller.key());
         }
-        if is_new {
+        let action = if is_new {
             Record::insert(&mut tx, &name, &id, &definition, start).await?;
+            Action::WebhookCreated
         } else {
             Record::update(&mut tx, host, &name, &definition, has_new_url).await?;
-        }
+            Action::WebhookUpdated
+        };
+        // The rest of the URL and the values of the headers are secrets.
+        let header_names: Vec<String> = secrets.headers.into_keys().collect();
+        let entry = Entry::new(caller, action)
+            .named_target(&name)
+            .detail("origin", definition.origin)
+            .detail("url_changed", (!is_new).then_some(has_new_url))
+            .detail("types", definition.types)
+            .detail("window", definition.window)
+            .detail("header_names", header_names);
+        audit::record(&mut tx, entry).await?;
         tx.commit().await?;
         Ok((is_new, kept.is_none().then_some(secrets.current)))
     }
@@ -187,6 +200,10 @@ impl Registry {
         definition.updated_by = Some(caller.key());
         definition.secret_set_by = Some(caller.key());
         Record::update(&mut tx, host, name, &definition, false).await?;
+        let entry = Entry::new(caller, Action::WebhookSecretRotated)
+            .named_target(name)
+            .detail("overlap_seconds", overlap.as_secs());
+        audit::record(&mut tx, entry).await?;
         tx.commit().await?;
         Ok(secrets.current)
     }
@@ -197,6 +214,10 @@ impl Registry {
         let (_, definition) = find(&records, name)?;
         Types::known(&definition.types).authorize_unless_operator(caller)?;
         Record::delete(&mut tx, name).await?;
+        let entry = Entry::new(caller, Action::WebhookDeleted)
+            .named_target(name)
+            .detail("origin", definition.origin);
+        audit::record(&mut tx, entry).await?;
         Ok(tx.commit().await?)
     }
 

@@ -318,7 +318,7 @@ pub(crate) async fn replay_events(
     let webhook = find(&events, &name).await?;
     webhook.spec.types.authorize(&caller)?;
     require_operator_if_configured(&webhook, &caller)?;
-    webhook.replay(input.since).await?;
+    webhook.replay(input.since, &caller).await?;
     tracing::info!(webhook = name, since = %input.since, by = caller.key(), "replaying events");
     status(&events, &webhook).await.map(Json)
 }
@@ -356,7 +356,7 @@ pub(crate) async fn skip_events(
     Named(name): Named<String>,
 ) -> Result<Json<WebhookStatus>, Problem> {
     let webhook = find(&events, &name).await?;
-    webhook.skip().await?;
+    webhook.skip(&caller).await?;
     webhook.drop_failed().await?;
     tracing::info!(webhook = %name, by = caller.key(), "skipped a webhook's waiting events");
     status(&events, &webhook).await.map(Json)

@@ -8,6 +8,7 @@ use stanchion_store::feed::ClientPosition;
 use stanchion_store::query::{self, Query};
 use stanchion_store::{Migration, Migrations, Store, StoreError, Tx};
 use stanchion_web::Host;
+use stanchion_web::audit::{self, Entry};
 
 use super::send::is_gone;
 use super::{Definition, failed};
@@ -263,10 +264,16 @@ impl Row {
 
     /// Replaces the state, also while another process holds the lease. The lease stays, so that no other server starts before the holder
     /// has noticed the new fence.
-    pub(super) async fn replace(&self, state: &State) -> Result<(), StoreError> {
+    pub(super) async fn replace(&self, state: &State, entry: Entry) -> Result<(), StoreError> {
         let sql = "UPDATE stanchion_events.webhooks SET state = $2, fence = fence + 1 WHERE name = $1 AND id = $3";
         let replace = self.query("webhook_replace", sql).bind(state.to_json());
-        replace.bind(self.id.clone()).execute(&self.store).await
+        let mut tx = self.store.begin().await?;
+        replace
+            .bind(self.id.clone())
+            .run_in(&mut tx, |_| Ok(()))
+            .await?;
+        audit::record(&mut tx, entry).await?;
+        tx.commit().await
     }
 
     /// Stores the pause that the receiver has asked for, unless a longer one is running.

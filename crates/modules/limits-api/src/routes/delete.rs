@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
+use stanchion_web::audit::{Action, Entry};
 use stanchion_web::auth::Caller;
 use stanchion_web::problem::{Problem, ProblemSchema};
 
@@ -36,9 +37,10 @@ pub(crate) async fn delete_limit(
     headers: HeaderMap,
 ) -> Result<StatusCode, Problem> {
     let precondition = precondition(&api, name.as_str(), &headers)?;
+    let entry = Entry::new(&caller, Action::LimitDeleted).named_target(&name);
     let version = api
         .registry
-        .delete(&name, &precondition)
+        .delete(&name, &precondition, entry.into_queries())
         .await
         .map_err(to_problem)?;
     tracing::info!(limit = %name, version, by = caller.key(), "limit deleted");

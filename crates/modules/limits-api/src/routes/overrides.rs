@@ -6,7 +6,9 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
+use stanchion_limiter::LimitName;
 use stanchion_limiter::registry::Override;
+use stanchion_web::audit::{Action, Entry};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Strict;
 use stanchion_web::json::not_null;
@@ -96,7 +98,12 @@ pub(crate) async fn put_override(
         Some(quota) => sized_quota(&name, quota, rate, burst, None)?,
         None => sized(&name, rate, burst)?,
     };
-    let set = api.registry.set_override(&name, &key, Some(&limit));
+    let entry = audit_entry(&caller, Action::LimitOverrideSet, &name, &key)
+        .detail("rate", serde_json::json!(rate))
+        .detail("burst", burst);
+    let set = api
+        .registry
+        .set_override(&name, &key, Some(&limit), entry.into_queries());
     set.await.map_err(to_problem)?;
     tracing::info!(limit = %name, by = caller.key(), "override set");
     Ok(StatusCode::NO_CONTENT)
@@ -112,8 +119,18 @@ pub(crate) async fn delete_override(
     caller: Caller,
     LimitKey { name, key }: LimitKey,
 ) -> Result<StatusCode, Problem> {
-    let deleted = api.registry.set_override(&name, &key, None);
+    let entry = audit_entry(&caller, Action::LimitOverrideDeleted, &name, &key);
+    let deleted = api
+        .registry
+        .set_override(&name, &key, None, entry.into_queries());
     deleted.await.map_err(to_problem)?;
     tracing::info!(limit = %name, by = caller.key(), "override deleted");
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// The bucket key is hashed, because applications often limit by their customers' tokens.
+fn audit_entry(caller: &Caller, action: Action, name: &LimitName, key: &str) -> Entry {
+    Entry::new(caller, action)
+        .named_target(name)
+        .hashed_detail("key_sha256", key)
 }

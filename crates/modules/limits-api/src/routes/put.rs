@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use stanchion_kernel::json;
 use stanchion_limiter::{Fallback, Initial, InvalidLimit, Limit, LimitName, MAX_FILL, Quota, Rate};
+use stanchion_web::audit::{Action, Entry};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Strict;
 use stanchion_web::json::not_null;
@@ -130,6 +131,11 @@ pub(crate) async fn put_limit(
         keep_omitted(&mut body, &LimitView::stored(&api, current, true));
         input = json::from_value(&body)?;
     }
+    let action = if current.is_some() {
+        Action::LimitUpdated
+    } else {
+        Action::LimitCreated
+    };
     let placement = placement(&api, &input)?;
     let current_rate = current.as_ref().map(|current| current.limit.rate());
     // Otherwise a team could put its own limit in front of another team's checkout.
@@ -140,7 +146,11 @@ pub(crate) async fn put_limit(
         return Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail));
     }
     let limit = check(&name, &input, current_rate)?;
+    let entry = Entry::new(&caller, action)
+        .named_target(&name)
+        .details(body.as_object().cloned().unwrap_or_default());
     let (stored, is_new) = edit
+        .if_changed(entry.into_queries())
         .put(&limit, placement.to_stored(), &precondition)
         .await
         .map_err(to_problem)?;

@@ -250,7 +250,7 @@ pub(crate) async fn put_market(
         version,
         force: query.force,
     };
-    let saved = merchant.products.put_market(&key.0, edit).await?;
+    let saved = merchant.products.put_market(&key.0, edit, &caller).await?;
     let status = if saved.is_new {
         StatusCode::CREATED
     } else {

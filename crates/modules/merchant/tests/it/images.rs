@@ -230,6 +230,7 @@ async fn an_upload_without_http_obeys_read_only_and_reaches_the_cache() {
         credential: "test".to_owned(),
         author: None,
         reason: None,
+        ..Origin::default()
     };
     let read_only = Action::Set(Switch::ReadOnly, true);
     shop.host

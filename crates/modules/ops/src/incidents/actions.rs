@@ -160,6 +160,7 @@ impl Actions {
             credential: Origin::AUTOMATIC.to_owned(),
             author: None,
             reason: Some(format!("incident {incident}")),
+            ..Origin::default()
         };
         // A refused mitigation must not take the lease from the other servers.
         self.mitigations.dry_run(mitigation, &origin)?;

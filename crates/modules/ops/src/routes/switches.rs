@@ -3,13 +3,13 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
-use stanchion_guard::{Action, Origin};
+use stanchion_guard::Action;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Named, Parameters, Strict, unknown};
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
-use super::mitigations::representation::{GuardResult, apply, in_path};
+use super::mitigations::representation::{GuardResult, apply, in_path, origin};
 use crate::Ops;
 use crate::problems::MitigationProblems;
 
@@ -86,11 +86,7 @@ pub(crate) async fn put_switch(
     if let Some((name, _)) = parameters.into_iter().next() {
         return Err(unknown(&name));
     }
-    let origin = Origin {
-        credential: caller.key(),
-        author: input.author,
-        reason: input.reason,
-    };
+    let origin = origin(&caller, input.author, input.reason);
     apply(
         &ops,
         &caller,

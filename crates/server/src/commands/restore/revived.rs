@@ -123,6 +123,7 @@ fn end_mitigation(
             credential: AUTHOR.to_owned(),
             author: None,
             reason: None,
+            ..Origin::default()
         },
     };
     stanchion_guard::append_offline(file, entry)

@@ -286,6 +286,7 @@ async fn the_override_of_a_key_applies_behind_envoy() {
         addresses.name(),
         "4:shop14:remote_address3:vip",
         Some(&larger),
+        Vec::new(),
     );
     set.await.unwrap();
     let service = Service::of(registry.limiter().clone(), RateLimitConfig::default()).await;

@@ -184,7 +184,7 @@ async fn a_link_ends_with_the_key_that_created_it(shop: Shop) {
     let stolen = shop.world.key(&Scope::ALL).await;
     let link = shop.invite(&stolen, "thief", "owner").created().await;
     let id = stolen.parse::<ApiKey>().unwrap().id;
-    shop.world.keys.revoke(id).await.unwrap();
+    shop.world.keys.revoke(id, None).await.unwrap();
     shop.use_link(&link, PASSWORD)
         .refused(404, "not-found")
         .await;

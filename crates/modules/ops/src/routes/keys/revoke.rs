@@ -62,9 +62,12 @@ pub(crate) async fn revoke_key(
         .map_err(people_problem)?;
     let keys = ops.auth.keys();
     let (revoked, descendants) = if query.descendants {
-        (keys.revoke_with_descendants(id).await?, Vec::new())
+        (
+            keys.revoke_with_descendants(id, Some(&caller)).await?,
+            Vec::new(),
+        )
     } else {
-        let revoked = keys.revoke(id).await?;
+        let revoked = keys.revoke(id, Some(&caller)).await?;
         (usize::from(revoked), keys.descendants(id).await?)
     };
     if revoked == 0 {

@@ -3,13 +3,13 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use serde::Deserialize;
-use stanchion_guard::{Action, Origin};
+use stanchion_guard::Action;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Named, Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind, ProblemSchema};
 use utoipa::IntoParams;
 
-use super::representation::{GuardResult, apply, in_path};
+use super::representation::{GuardResult, apply, in_path, origin};
 use crate::Ops;
 
 #[derive(Deserialize, IntoParams)]
@@ -44,11 +44,7 @@ pub(crate) async fn delete_mitigation(
     Named(name): Named<String>,
     Query(query): Query<EndQuery>,
 ) -> Result<Json<GuardResult>, Problem> {
-    let origin = Origin {
-        credential: caller.key(),
-        author: query.author,
-        reason: query.reason,
-    };
+    let origin = origin(&caller, query.author, query.reason);
     let checked = origin.check(false);
     checked.map_err(|error| Problem::new(ProblemKind::BAD_REQUEST).detail(error.to_string()))?;
     apply(&ops, &caller, Action::End(in_path(&name)?), origin)

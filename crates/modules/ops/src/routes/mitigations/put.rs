@@ -3,13 +3,13 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use serde::Deserialize;
-use stanchion_guard::{Action, Effect, Mitigation, Origin};
+use stanchion_guard::{Action, Effect, Mitigation};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Named, Query, QueryParameters, Strict};
 use stanchion_web::problem::Problem;
 use utoipa::{IntoParams, ToSchema};
 
-use super::representation::{GuardResult, apply, in_path};
+use super::representation::{GuardResult, apply, in_path, origin};
 use crate::Ops;
 use crate::problems::{MitigationProblems, to_problem};
 
@@ -69,11 +69,7 @@ pub(crate) async fn put_mitigation(
         effect: effect(&input)?,
         ttl_seconds: input.ttl_seconds,
     };
-    let origin = Origin {
-        credential: caller.key(),
-        author: input.author,
-        reason: Some(input.reason),
-    };
+    let origin = origin(&caller, input.author, Some(input.reason));
     let affected_requests = Some(
         ops.host
             .guard

@@ -79,6 +79,7 @@ impl From<Entry> for GuardChange {
             credential,
             author,
             reason,
+            ..
         } = entry.origin;
         let (action, name, ttl_seconds, effect) = match entry.action {
             Action::Start(new) => (
@@ -118,6 +119,17 @@ impl From<Entry> for GuardChange {
             None => {}
         }
         change
+    }
+}
+
+/// Returns the origin of a caller's action.
+pub(crate) fn origin(caller: &Caller, author: Option<String>, reason: Option<String>) -> Origin {
+    Origin {
+        credential: caller.key(),
+        credential_name: Some(caller.name().to_owned()),
+        address: Some(caller.client),
+        author,
+        reason,
     }
 }
 

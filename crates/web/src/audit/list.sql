@@ -1,0 +1,16 @@
+-- The parameters are bound in the order in which they appear.
+SELECT id, occurred_at, action, actor, actor_name, address, target, target_name, details
+FROM stanchion_web.audit_log
+WHERE id > :cursor --? oldest_first
+WHERE id < :cursor --? !oldest_first
+    AND action = :action --? action
+    AND action LIKE :kind || '.%' --? kind
+    AND actor = :actor --? actor
+    AND target = :target --? target
+    AND occurred_at >= 'epoch'::timestamptz + :since::bigint * interval '1 microsecond' --? since postgres
+    AND occurred_at >= :since --? since !postgres
+    AND occurred_at < 'epoch'::timestamptz + :until::bigint * interval '1 microsecond' --? until postgres
+    AND occurred_at < :until --? until !postgres
+ORDER BY id --? oldest_first
+ORDER BY id DESC --? !oldest_first
+LIMIT :limit
