@@ -102,6 +102,12 @@ const SHOP = [
     load: () => import("./screens/people.js"),
   },
   {
+    name: "audit",
+    title: "Audit log",
+    scopes: ["ops"],
+    load: () => import("./screens/audit.js"),
+  },
+  {
     name: "settings",
     title: "Settings",
     scopes: ["ops", "catalog:write"],

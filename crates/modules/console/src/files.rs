@@ -47,6 +47,7 @@ const FILES: &[(&str, &str)] = embed![
     "screens/activity/products.js",
     "screens/activity/progress.js",
     "screens/activity/undo.js",
+    "screens/audit.js",
     "screens/catalog.js",
     "screens/catalog/editor.js",
     "screens/catalog/editor/attributes.js",

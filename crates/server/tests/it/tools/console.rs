@@ -230,6 +230,7 @@ journeys! {
     an_invitation_waits_for_a_recent_password: with_an_old_session("confirmation"),
     a_company_account_is_linked_and_survives_attacks: with_a_provider("companyAccount", true),
     without_passwords_a_group_lets_people_in_and_a_link_bridges_an_outage: with_a_provider("companyGroups", false),
+    the_audit_log_shows_who_created_an_api_key: on_empty_server("auditLog"),
     keys_switches_and_mitigations_are_managed: on_empty_server("settings"),
     a_missing_narrow_or_revoked_key_limits_the_screens: on_empty_server("keys"),
     slow_the_tour_leads_from_traffic_to_a_verified_recovery: on_demo("tour"),
