@@ -22,6 +22,7 @@ on_both_databases! {
     an_account_or_an_address_alone_grants_nothing
     an_invitation_links_only_an_account_with_its_verified_address
     a_role_follows_its_group_at_each_sign_in
+    the_audit_log_follows_a_member_and_an_invited_person
     a_removed_person_stays_out_until_they_are_invited_again
     a_members_session_is_short_and_their_keys_manage_nothing
     a_linked_owner_counts_as_an_owner_and_a_member_does_not
@@ -204,6 +205,10 @@ async fn an_account_or_an_address_alone_grants_nothing(company: Company) {
         )
         .await;
     }
+    let userinfo = json!({"sub": "id-of-ed", "email": "ed@shop.example"});
+    company
+        .provider
+        .change(|responses| responses.userinfo = userinfo);
     for verified in [json!(false), json!("false"), Value::Null] {
         let unverified = merged(
             account("ed", &["editors"]),
@@ -293,6 +298,56 @@ async fn a_role_follows_its_group_at_each_sign_in(company: Company) {
         company.browser(&account("max", &["editors"])).await.path,
         owner.path
     );
+}
+
+async fn the_audit_log_follows_a_member_and_an_invited_person(company: Company) {
+    let shop = &company.shop;
+    company.browser(&account("max", &["admins"])).await;
+    let member = company.browser(&account("max", &["editors"])).await;
+    company.sign_in_link(&member).await;
+    assert_forbidden(company.sign_in(&account("max", &[])), "no access").await;
+    let ed = shop.join("ed", "editor").await;
+    company.link(&ed, &account("ed", &[])).ok().await;
+    shop.request(&ed, Method::DELETE, "/v1/session")
+        .status()
+        .await;
+    for role in ["owner", "owner"] {
+        let promote = company.as_admin(Method::PATCH, &ed.path);
+        promote.json(&json!({"role": role})).fetch().ok().await;
+    }
+
+    let log = async |browser: &Browser| {
+        let id = browser.path.rsplit('/').next().unwrap();
+        let path = format!("/v1/audit-log?sort=oldest&target=person:{id}");
+        company.as_admin(Method::GET, &path).fetch().ok().await["items"].take()
+    };
+    let entries = log(&member).await;
+    let actions = [
+        "person.linked",
+        "session.started",
+        "person.updated",
+        "session.started",
+        "person.link_created",
+        "session.ended",
+    ];
+    assert_eq!(each(&entries, "/action"), json!(actions));
+    assert_eq!(entries[0]["details"]["group"], "admins");
+    assert_eq!(entries[1]["details"]["method"], "oidc");
+    assert_eq!(entries[1]["address"], "127.0.0.1");
+    assert_eq!(entries[2]["details"]["previous_role"], "owner");
+    assert_eq!(entries[4]["actor"], "command-line");
+    let entries = log(&ed).await;
+    let actions = [
+        "person.invited",
+        "person.password_changed",
+        "session.started",
+        "person.linked",
+        "session.ended",
+        "person.updated",
+    ];
+    assert_eq!(each(&entries, "/action"), json!(actions));
+    assert_eq!(entries[5]["details"]["role"], "owner");
+    assert_eq!(entries[5]["actor_name"], "test");
 }
 
 async fn a_removed_person_stays_out_until_they_are_invited_again(company: Company) {
