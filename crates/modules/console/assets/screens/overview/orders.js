@@ -1,5 +1,5 @@
 // The orders that wait for their shipment, and those that lack units.
-import { api } from "../../lib/api.js";
+import { api, can } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { number, plural } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
@@ -54,7 +54,11 @@ function render({ waiting, short }) {
     {
       title: `${ordersIn(waiting)} to ship`,
       subtitle: waiting.items.length > SHOWN && "These have waited longest.",
-      actions: linkButton("Ship orders", href(["orders"]), { kind: "primary" }),
+      actions: linkButton(
+        can("stock:write") ? "Ship orders" : "See orders",
+        href(["orders"]),
+        { kind: "primary" },
+      ),
     },
     short.items.length > 0 &&
       notice(
