@@ -171,6 +171,68 @@ class Operations(Transport):
         it holds. A repeated notification does not open a second incident."""
         return cast("types.AlertResults", self._send(Route("POST", "/v1/alerts", "never", "json", body=body), options))
 
+    def list_audit_entries(
+        self,
+        *,
+        action: str | None = None,
+        actor: str | None = None,
+        target: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+        sort: Literal["newest", "oldest"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.AuditEntryPage:
+        """List the audit log (`GET /v1/audit-log`).
+
+        To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry that you have stored as
+        `cursor`. You then get each entry exactly once. The cursor never expires, and also works after a restore."""
+        return cast(
+            "types.AuditEntryPage",
+            self._send(
+                Route(
+                    "GET",
+                    "/v1/audit-log",
+                    "safe",
+                    "json",
+                    query={
+                        "action": action,
+                        "actor": actor,
+                        "target": target,
+                        "since": since,
+                        "until": until,
+                        "sort": sort,
+                        "limit": limit,
+                        "cursor": cursor,
+                    },
+                ),
+                options,
+            ),
+        )
+
+    def iterate_audit_entries(
+        self,
+        *,
+        action: str | None = None,
+        actor: str | None = None,
+        target: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+        sort: Literal["newest", "oldest"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> Iterator[types.AuditEntry]:
+        """Iterate over the items of all pages of `list_audit_entries`."""
+        while True:
+            page = self.list_audit_entries(
+                action=action, actor=actor, target=target, since=since, until=until, sort=sort, limit=limit, cursor=cursor, **options
+            )
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
     def get_availability(
         self,
         *,
@@ -641,8 +703,9 @@ class Operations(Transport):
         The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays
         valid when the key that created it is revoked, unless that key is revoked with `descendants=true`.
 
-        A person must have entered their password in the last ten minutes. After they are removed or get another role or password,
-        their keys and the descendants of those keys stay valid, but can no longer manage people or keys."""
+        A person must have signed in within the last ten minutes. After they are removed or get another role or password, their keys
+        and the descendants of those keys stay valid, but can no longer manage people or keys. If their role comes from a group,
+        their keys never can."""
         return cast("types.CreatedKey", self._send(Route("POST", "/v1/keys", "never", "json", body=body), options))
 
     def get_current_key(self, **options: Unpack[RequestOptions]) -> types.CurrentKey:
@@ -921,6 +984,27 @@ class Operations(Transport):
             ),
         )
 
+    def link_oidc_account(self, body: types.OidcLinkInput, **options: Unpack[RequestOptions]) -> types.Person:
+        """Link your account at the identity provider (`POST /v1/oidc/link`).
+
+        You must have signed in within the last ten minutes. Your password keeps working. If you have already linked an account, you
+        get 403."""
+        return cast("types.Person", self._send(Route("POST", "/v1/oidc/link", "never", "json", body=body), options))
+
+    def create_oidc_session(self, body: types.OidcSessionInput, **options: Unpack[RequestOptions]) -> types.Session:
+        """Sign in with the identity provider's response (`POST /v1/oidc/session`).
+
+        A response that is invalid, used or meant for another browser gets 403, and so does an account that is neither linked to a
+        person nor in one of `oidc.groups`. The session of a group's member ends after one hour, and cannot be extended."""
+        return cast("types.Session", self._send(Route("POST", "/v1/oidc/session", "never", "json", body=body), options))
+
+    def start_oidc_sign_in(self, body: types.OidcStartInput, **options: Unpack[RequestOptions]) -> types.OidcStart:
+        """Begin a sign-in at the identity provider (`POST /v1/oidc/start`).
+
+        The response sets a cookie, with which only this browser can finish the sign-in, within 15 minutes. Without a provider, it is
+        404."""
+        return cast("types.OidcStart", self._send(Route("POST", "/v1/oidc/start", "never", "json", body=body), options))
+
     def get_overview(self, **options: Unpack[RequestOptions]) -> types.Overview:
         """Get this server's recent activity (`GET /v1/overview`).
 
@@ -965,8 +1049,8 @@ class Operations(Transport):
         person again: they keep their id, and get the new name and role.
 
         To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people,
-        and neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password
-        in the last ten minutes."""
+        and neither can API keys that expire or are restricted to certain queues or limits. A person must have signed in within the
+        last ten minutes."""
         return cast("types.PasswordLink", self._send(Route("POST", "/v1/people", "never", "json", body=body), options))
 
     def get_person(self, id: str, **options: Unpack[RequestOptions]) -> types.PersonDetails:
@@ -984,7 +1068,8 @@ class Operations(Transport):
         """Change a person's name or role (`PATCH /v1/people/{id}`).
 
         A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created
-        for others. Their API keys can no longer manage people or keys."""
+        for others. Their API keys can no longer manage people or keys. A role that comes from a group cannot be changed here, and
+        gets 403."""
         return cast("types.Person", self._send(Route("PATCH", f"/v1/people/{segment(id)}", "never", "json", body=body), options))
 
     def create_password_link(self, id: str, **options: Unpack[RequestOptions]) -> types.PasswordLink:
@@ -992,7 +1077,9 @@ class Operations(Transport):
 
         This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
         `stanchion people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or
-        keys."""
+        keys.
+
+        It also unlinks their account at the identity provider, unless their role comes from a group. The new link can link it again."""
         return cast("types.PasswordLink", self._send(Route("POST", f"/v1/people/{segment(id)}/password-link", "never", "json"), options))
 
     def list_products(
@@ -1902,7 +1989,7 @@ class Operations(Transport):
 
         This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is
         extended. It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other
-        origins get 403."""
+        origins get 403. So does every attempt if `auth.passwords` is false."""
         return cast("types.Session", self._send(Route("POST", "/v1/session", "never", "json", body=body), options))
 
     def delete_session(self, **options: Unpack[RequestOptions]) -> None:
@@ -1913,8 +2000,20 @@ class Operations(Transport):
         """Extend your session (`POST /v1/session/extend`).
 
         The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a
-        screen that refreshes itself does not prove that someone is there."""
+        screen that refreshes itself does not prove that someone is there. The session of a person whose role comes from a group is
+        never extended."""
         return cast("None", self._send(Route("POST", "/v1/session/extend", "never", "json"), options))
+
+    def use_sign_in_link(self, body: types.PasswordLinkInput, **options: Unpack[RequestOptions]) -> types.Session:
+        """Sign in with a link (`POST /v1/session/link`).
+
+        This uses up a link from `stanchion people sign-in-link`, and needs neither a password nor the identity provider. Any other
+        link gets 404."""
+        return cast("types.Session", self._send(Route("POST", "/v1/session/link", "never", "json", body=body), options))
+
+    def get_sign_in_methods(self, **options: Unpack[RequestOptions]) -> types.SignInMethods:
+        """Get the ways to sign in (`GET /v1/session/methods`)."""
+        return cast("types.SignInMethods", self._send(Route("GET", "/v1/session/methods", "safe", "json"), options))
 
     def list_sessions(self, **options: Unpack[RequestOptions]) -> types.SessionList:
         """List your sessions (`GET /v1/sessions`)."""
@@ -1923,7 +2022,7 @@ class Operations(Transport):
     def revoke_session(self, id: str, **options: Unpack[RequestOptions]) -> None:
         """End one of your sessions (`DELETE /v1/sessions/{id}`).
 
-        All servers reject it within a second. You must have entered your password in the last ten minutes."""
+        All servers reject it within a second. You must have signed in within the last ten minutes."""
         return cast("None", self._send(Route("DELETE", f"/v1/sessions/{segment(id)}", "never", "json"), options))
 
     def get_shop(self, **options: Unpack[RequestOptions]) -> types.Shop:
@@ -2658,6 +2757,69 @@ class AsyncOperations(AsyncTransport):
         it holds. A repeated notification does not open a second incident."""
         return cast("types.AlertResults", await self._send(Route("POST", "/v1/alerts", "never", "json", body=body), options))
 
+    async def list_audit_entries(
+        self,
+        *,
+        action: str | None = None,
+        actor: str | None = None,
+        target: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+        sort: Literal["newest", "oldest"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.AuditEntryPage:
+        """List the audit log (`GET /v1/audit-log`).
+
+        To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry that you have stored as
+        `cursor`. You then get each entry exactly once. The cursor never expires, and also works after a restore."""
+        return cast(
+            "types.AuditEntryPage",
+            await self._send(
+                Route(
+                    "GET",
+                    "/v1/audit-log",
+                    "safe",
+                    "json",
+                    query={
+                        "action": action,
+                        "actor": actor,
+                        "target": target,
+                        "since": since,
+                        "until": until,
+                        "sort": sort,
+                        "limit": limit,
+                        "cursor": cursor,
+                    },
+                ),
+                options,
+            ),
+        )
+
+    async def iterate_audit_entries(
+        self,
+        *,
+        action: str | None = None,
+        actor: str | None = None,
+        target: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+        sort: Literal["newest", "oldest"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> AsyncIterator[types.AuditEntry]:
+        """Iterate over the items of all pages of `list_audit_entries`."""
+        while True:
+            page = await self.list_audit_entries(
+                action=action, actor=actor, target=target, since=since, until=until, sort=sort, limit=limit, cursor=cursor, **options
+            )
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
     async def get_availability(
         self,
         *,
@@ -3141,8 +3303,9 @@ class AsyncOperations(AsyncTransport):
         The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays
         valid when the key that created it is revoked, unless that key is revoked with `descendants=true`.
 
-        A person must have entered their password in the last ten minutes. After they are removed or get another role or password,
-        their keys and the descendants of those keys stay valid, but can no longer manage people or keys."""
+        A person must have signed in within the last ten minutes. After they are removed or get another role or password, their keys
+        and the descendants of those keys stay valid, but can no longer manage people or keys. If their role comes from a group,
+        their keys never can."""
         return cast("types.CreatedKey", await self._send(Route("POST", "/v1/keys", "never", "json", body=body), options))
 
     async def get_current_key(self, **options: Unpack[RequestOptions]) -> types.CurrentKey:
@@ -3430,6 +3593,27 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
+    async def link_oidc_account(self, body: types.OidcLinkInput, **options: Unpack[RequestOptions]) -> types.Person:
+        """Link your account at the identity provider (`POST /v1/oidc/link`).
+
+        You must have signed in within the last ten minutes. Your password keeps working. If you have already linked an account, you
+        get 403."""
+        return cast("types.Person", await self._send(Route("POST", "/v1/oidc/link", "never", "json", body=body), options))
+
+    async def create_oidc_session(self, body: types.OidcSessionInput, **options: Unpack[RequestOptions]) -> types.Session:
+        """Sign in with the identity provider's response (`POST /v1/oidc/session`).
+
+        A response that is invalid, used or meant for another browser gets 403, and so does an account that is neither linked to a
+        person nor in one of `oidc.groups`. The session of a group's member ends after one hour, and cannot be extended."""
+        return cast("types.Session", await self._send(Route("POST", "/v1/oidc/session", "never", "json", body=body), options))
+
+    async def start_oidc_sign_in(self, body: types.OidcStartInput, **options: Unpack[RequestOptions]) -> types.OidcStart:
+        """Begin a sign-in at the identity provider (`POST /v1/oidc/start`).
+
+        The response sets a cookie, with which only this browser can finish the sign-in, within 15 minutes. Without a provider, it is
+        404."""
+        return cast("types.OidcStart", await self._send(Route("POST", "/v1/oidc/start", "never", "json", body=body), options))
+
     async def get_overview(self, **options: Unpack[RequestOptions]) -> types.Overview:
         """Get this server's recent activity (`GET /v1/overview`).
 
@@ -3480,8 +3664,8 @@ class AsyncOperations(AsyncTransport):
         person again: they keep their id, and get the new name and role.
 
         To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people,
-        and neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password
-        in the last ten minutes."""
+        and neither can API keys that expire or are restricted to certain queues or limits. A person must have signed in within the
+        last ten minutes."""
         return cast("types.PasswordLink", await self._send(Route("POST", "/v1/people", "never", "json", body=body), options))
 
     async def get_person(self, id: str, **options: Unpack[RequestOptions]) -> types.PersonDetails:
@@ -3499,7 +3683,8 @@ class AsyncOperations(AsyncTransport):
         """Change a person's name or role (`PATCH /v1/people/{id}`).
 
         A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created
-        for others. Their API keys can no longer manage people or keys."""
+        for others. Their API keys can no longer manage people or keys. A role that comes from a group cannot be changed here, and
+        gets 403."""
         return cast("types.Person", await self._send(Route("PATCH", f"/v1/people/{segment(id)}", "never", "json", body=body), options))
 
     async def create_password_link(self, id: str, **options: Unpack[RequestOptions]) -> types.PasswordLink:
@@ -3507,7 +3692,9 @@ class AsyncOperations(AsyncTransport):
 
         This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
         `stanchion people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or
-        keys."""
+        keys.
+
+        It also unlinks their account at the identity provider, unless their role comes from a group. The new link can link it again."""
         return cast(
             "types.PasswordLink", await self._send(Route("POST", f"/v1/people/{segment(id)}/password-link", "never", "json"), options)
         )
@@ -4445,7 +4632,7 @@ class AsyncOperations(AsyncTransport):
 
         This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is
         extended. It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other
-        origins get 403."""
+        origins get 403. So does every attempt if `auth.passwords` is false."""
         return cast("types.Session", await self._send(Route("POST", "/v1/session", "never", "json", body=body), options))
 
     async def delete_session(self, **options: Unpack[RequestOptions]) -> None:
@@ -4456,8 +4643,20 @@ class AsyncOperations(AsyncTransport):
         """Extend your session (`POST /v1/session/extend`).
 
         The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a
-        screen that refreshes itself does not prove that someone is there."""
+        screen that refreshes itself does not prove that someone is there. The session of a person whose role comes from a group is
+        never extended."""
         return cast("None", await self._send(Route("POST", "/v1/session/extend", "never", "json"), options))
+
+    async def use_sign_in_link(self, body: types.PasswordLinkInput, **options: Unpack[RequestOptions]) -> types.Session:
+        """Sign in with a link (`POST /v1/session/link`).
+
+        This uses up a link from `stanchion people sign-in-link`, and needs neither a password nor the identity provider. Any other
+        link gets 404."""
+        return cast("types.Session", await self._send(Route("POST", "/v1/session/link", "never", "json", body=body), options))
+
+    async def get_sign_in_methods(self, **options: Unpack[RequestOptions]) -> types.SignInMethods:
+        """Get the ways to sign in (`GET /v1/session/methods`)."""
+        return cast("types.SignInMethods", await self._send(Route("GET", "/v1/session/methods", "safe", "json"), options))
 
     async def list_sessions(self, **options: Unpack[RequestOptions]) -> types.SessionList:
         """List your sessions (`GET /v1/sessions`)."""
@@ -4466,7 +4665,7 @@ class AsyncOperations(AsyncTransport):
     async def revoke_session(self, id: str, **options: Unpack[RequestOptions]) -> None:
         """End one of your sessions (`DELETE /v1/sessions/{id}`).
 
-        All servers reject it within a second. You must have entered your password in the last ten minutes."""
+        All servers reject it within a second. You must have signed in within the last ten minutes."""
         return cast("None", await self._send(Route("DELETE", f"/v1/sessions/{segment(id)}", "never", "json"), options))
 
     async def get_shop(self, **options: Unpack[RequestOptions]) -> types.Shop:

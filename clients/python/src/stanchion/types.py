@@ -243,6 +243,64 @@ Properties of a product or a variant, sorted by name. A value is a string, a num
 """
 
 
+class AuditEntry(TypedDict):
+    """
+    A change of access or of the system's protection, a sign-in, or a count of refused requests.
+    """
+
+    id: str
+    """
+    Id of the entry. As `cursor`, it continues the list after this entry.
+    """
+    occurred_at: str
+    """
+    Time of the change.
+    """
+    action: str
+    """
+    What has happened. Later releases can add actions.
+    """
+    actor: str
+    """
+    Who has done it: `person:ID`, `key:ID`, `token:SUBJECT`, `command-line`, `investigator` or `server`.
+    """
+    actor_name: NotRequired[str | None]
+    """
+    The actor's name at that time.
+    """
+    address: NotRequired[str | None]
+    """
+    The actor's IP address.
+    """
+    target: NotRequired[str | None]
+    """
+    What was changed, such as `person:ID` or `webhook:NAME`.
+    """
+    target_name: NotRequired[str | None]
+    """
+    The target's name at that time.
+    """
+    details: dict[str, Any]
+    """
+    Further facts, which depend on the action.
+    """
+
+
+class AuditEntryPage(TypedDict):
+    """
+    Page of the audit log.
+    """
+
+    items: list[AuditEntry]
+    """
+    The entries.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    `cursor` for the next page; `null` on the last page.
+    """
+
+
 Availability: TypeAlias = Literal["sold_out", "backorder", "low", "in_stock"]
 """
 Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as available. The values
@@ -2045,6 +2103,77 @@ The kinds of movements.
 """
 
 
+class OidcAccount(TypedDict):
+    """
+    An account at an identity provider.
+    """
+
+    issuer: str
+    """
+    The provider's issuer.
+    """
+    subject: str
+    """
+    The account's id there, from the claim `sub`.
+    """
+
+
+class OidcLinkInput(TypedDict):
+    """
+    The identity provider's response for the account to link.
+    """
+
+    code: str
+    """
+    The query parameter `code`.
+    """
+    state: str
+    """
+    The query parameter `state`.
+    """
+
+
+class OidcSessionInput(TypedDict):
+    """
+    The identity provider's response.
+    """
+
+    code: str
+    """
+    The query parameter `code`.
+    """
+    state: str
+    """
+    The query parameter `state`.
+    """
+    token: NotRequired[str]
+    """
+    Token of an invitation or a reset link, which links its person to the account. The two must have the same email address.
+    """
+
+
+class OidcStart(TypedDict):
+    """
+    A sign-in that continues at the identity provider.
+    """
+
+    url: str
+    """
+    The provider's page. It sends the browser on to `oidc.redirect_uri`, with `code` and `state` in the query.
+    """
+
+
+class OidcStartInput(TypedDict):
+    """
+    Options of a sign-in at the identity provider.
+    """
+
+    reauthenticate: bool
+    """
+    Whether the provider must ask for the person's credentials even if they are signed in there.
+    """
+
+
 class OpeningBalance(TypedDict):
     """
     The sum of the removed movements of a SKU at one location.
@@ -2131,7 +2260,7 @@ class PasswordLinkAccount(TypedDict):
 
 class PasswordLinkInput(TypedDict):
     """
-    A link that sets a password.
+    An invitation, a reset link or a sign-in link.
     """
 
     token: str
@@ -3076,7 +3205,8 @@ class SessionInput(TypedDict):
     """
     new_password: NotRequired[str]
     """
-    Changes the password, and ends the person's other sessions. Their API keys can no longer manage people or keys.
+    Changes the password, and ends the person's other sessions. It unlinks their account at the identity provider, and their API
+    keys can no longer manage people or keys.
     """
 
 
@@ -3194,6 +3324,21 @@ class ShopInput(TypedDict):
     product_url: NotRequired[str | None]
     """
     Ignored, like `decimals`.
+    """
+
+
+class SignInMethods(TypedDict):
+    """
+    The ways in which people can sign in.
+    """
+
+    password: bool
+    """
+    Whether passwords are accepted.
+    """
+    oidc: bool
+    """
+    Whether an identity provider is configured.
     """
 
 
@@ -5554,7 +5699,12 @@ class Person(TypedDict):
     role: PersonRole
     has_password: bool
     """
-    Whether the person can sign in; `false` until they use their invitation or reset link, and after their removal.
+    Whether the person has a password; `false` until they set one with their invitation or reset link, and after their removal.
+    """
+    oidc_account: NotRequired[OidcAccount | None]
+    group: NotRequired[str | None]
+    """
+    The provider's group that granted the role at the person's last successful sign-in; `null` for an invited person.
     """
     created_at: str
     """
@@ -5562,7 +5712,7 @@ class Person(TypedDict):
     """
     created_by: NotRequired[str | None]
     """
-    Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line.
+    Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line and for a group.
     """
     removed_at: NotRequired[str | None]
     """

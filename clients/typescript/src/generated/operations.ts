@@ -157,6 +157,30 @@ export class Operations extends Transport {
   }
 
   /**
+   * List the audit log (`GET /v1/audit-log`).
+   *
+   * To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry that you have stored as `cursor`.
+   * You then get each entry exactly once. The cursor never expires, and also works after a restore.
+   */
+  listAuditEntries(options?: RequestOptions & Query<"list_audit_entries">): Promise<schema.AuditEntryPage> {
+    return this.send(
+      {
+        method: "GET",
+        path: `/v1/audit-log`,
+        retry: "safe",
+        returns: "json",
+        options: ["action", "actor", "target", "since", "until", "sort", "limit", "cursor"],
+      },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listAuditEntries}. */
+  iterateAuditEntries(options?: RequestOptions & Query<"list_audit_entries">): AsyncGenerator<schema.AuditEntry, void> {
+    return paginate((next) => this.listAuditEntries({ ...options, ...next }));
+  }
+
+  /**
    * Get prices and availability, for example for a cart (`GET /v1/availability`).
    *
    * The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers without
@@ -565,8 +589,9 @@ export class Operations extends Transport {
    * The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays valid
    * when the key that created it is revoked, unless that key is revoked with `descendants=true`.
    *
-   * A person must have entered their password in the last ten minutes. After they are removed or get another role or password, their
-   * keys and the descendants of those keys stay valid, but can no longer manage people or keys.
+   * A person must have signed in within the last ten minutes. After they are removed or get another role or password, their keys and
+   * the descendants of those keys stay valid, but can no longer manage people or keys. If their role comes from a group, their keys
+   * never can.
    */
   createKey(body: schema.KeyInput, options?: RequestOptions): Promise<schema.CreatedKey> {
     return this.send({ method: "POST", path: `/v1/keys`, retry: "never", returns: "json", body }, options);
@@ -900,6 +925,35 @@ export class Operations extends Transport {
   }
 
   /**
+   * Link your account at the identity provider (`POST /v1/oidc/link`).
+   *
+   * You must have signed in within the last ten minutes. Your password keeps working. If you have already linked an account, you get
+   * 403.
+   */
+  linkOidcAccount(body: schema.OidcLinkInput, options?: RequestOptions): Promise<schema.Person> {
+    return this.send({ method: "POST", path: `/v1/oidc/link`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * Sign in with the identity provider's response (`POST /v1/oidc/session`).
+   *
+   * A response that is invalid, used or meant for another browser gets 403, and so does an account that is neither linked to a person
+   * nor in one of `oidc.groups`. The session of a group's member ends after one hour, and cannot be extended.
+   */
+  createOidcSession(body: schema.OidcSessionInput, options?: RequestOptions): Promise<schema.Session> {
+    return this.send({ method: "POST", path: `/v1/oidc/session`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * Begin a sign-in at the identity provider (`POST /v1/oidc/start`).
+   *
+   * The response sets a cookie, with which only this browser can finish the sign-in, within 15 minutes. Without a provider, it is 404.
+   */
+  startOidcSignIn(body: schema.OidcStartInput, options?: RequestOptions): Promise<schema.OidcStart> {
+    return this.send({ method: "POST", path: `/v1/oidc/start`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
    * Get this server's recent activity (`GET /v1/overview`).
    *
    * This endpoint works while the database is unavailable. Operator requests, probes, long polls and bulk transfers are not counted.
@@ -947,8 +1001,8 @@ export class Operations extends Transport {
    * person again: they keep their id, and get the new name and role.
    *
    * To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
-   * neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password in the
-   * last ten minutes.
+   * neither can API keys that expire or are restricted to certain queues or limits. A person must have signed in within the last ten
+   * minutes.
    */
   invitePerson(body: schema.PersonInput, options?: RequestOptions): Promise<schema.PasswordLink> {
     return this.send({ method: "POST", path: `/v1/people`, retry: "never", returns: "json", body }, options);
@@ -975,7 +1029,7 @@ export class Operations extends Transport {
    * Change a person's name or role (`PATCH /v1/people/{id}`).
    *
    * A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created for
-   * others. Their API keys can no longer manage people or keys.
+   * others. Their API keys can no longer manage people or keys. A role that comes from a group cannot be changed here, and gets 403.
    */
   updatePerson(id: string, body: schema.PersonPatch, options?: RequestOptions): Promise<schema.Person> {
     return this.send({ method: "PATCH", path: `/v1/people/${segment(id)}`, retry: "never", returns: "json", body }, options);
@@ -986,6 +1040,8 @@ export class Operations extends Transport {
    *
    * This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only `stanchion
    * people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or keys.
+   *
+   * It also unlinks their account at the identity provider, unless their role comes from a group. The new link can link it again.
    */
   createPasswordLink(id: string, options?: RequestOptions): Promise<schema.PasswordLink> {
     return this.send({ method: "POST", path: `/v1/people/${segment(id)}/password-link`, retry: "never", returns: "json" }, options);
@@ -1641,6 +1697,7 @@ export class Operations extends Transport {
    *
    * This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
    * It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other origins get 403.
+   * So does every attempt if `auth.passwords` is false.
    */
   createSession(body: schema.SessionInput, options?: RequestOptions): Promise<schema.Session> {
     return this.send({ method: "POST", path: `/v1/session`, retry: "never", returns: "json", body }, options);
@@ -1657,10 +1714,28 @@ export class Operations extends Transport {
    * Extend your session (`POST /v1/session/extend`).
    *
    * The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a screen
-   * that refreshes itself does not prove that someone is there.
+   * that refreshes itself does not prove that someone is there. The session of a person whose role comes from a group is never
+   * extended.
    */
   extendSession(options?: RequestOptions): Promise<void> {
     return this.send({ method: "POST", path: `/v1/session/extend`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
+   * Sign in with a link (`POST /v1/session/link`).
+   *
+   * This uses up a link from `stanchion people sign-in-link`, and needs neither a password nor the identity provider. Any other link
+   * gets 404.
+   */
+  useSignInLink(body: schema.PasswordLinkInput, options?: RequestOptions): Promise<schema.Session> {
+    return this.send({ method: "POST", path: `/v1/session/link`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * Get the ways to sign in (`GET /v1/session/methods`).
+   */
+  getSignInMethods(options?: RequestOptions): Promise<schema.SignInMethods> {
+    return this.send({ method: "GET", path: `/v1/session/methods`, retry: "safe", returns: "json" }, options);
   }
 
   /**
@@ -1673,7 +1748,7 @@ export class Operations extends Transport {
   /**
    * End one of your sessions (`DELETE /v1/sessions/{id}`).
    *
-   * All servers reject it within a second. You must have entered your password in the last ten minutes.
+   * All servers reject it within a second. You must have signed in within the last ten minutes.
    */
   revokeSession(id: string, options?: RequestOptions): Promise<void> {
     return this.send({ method: "DELETE", path: `/v1/sessions/${segment(id)}`, retry: "never", returns: "json" }, options);

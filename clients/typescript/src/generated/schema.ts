@@ -253,6 +253,27 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/audit-log": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the audit log
+         * @description To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry that you have stored as `cursor`. You
+         *     then get each entry exactly once. The cursor never expires, and also works after a restore.
+         */
+        get: operations["list_audit_entries"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/availability": {
         parameters: {
             query?: never;
@@ -818,8 +839,9 @@ export interface paths {
          * @description The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays valid when the
          *     key that created it is revoked, unless that key is revoked with `descendants=true`.
          *
-         *     A person must have entered their password in the last ten minutes. After they are removed or get another role or password, their keys
-         *     and the descendants of those keys stay valid, but can no longer manage people or keys.
+         *     A person must have signed in within the last ten minutes. After they are removed or get another role or password, their keys
+         *     and the descendants of those keys stay valid, but can no longer manage people or keys. If their role comes from a group, their keys never
+         *     can.
          */
         post: operations["create_key"];
         delete?: never;
@@ -1271,6 +1293,67 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/oidc/link": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Link your account at the identity provider
+         * @description You must have signed in within the last ten minutes. Your password keeps working. If you have already linked an account, you get 403.
+         */
+        post: operations["link_oidc_account"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/oidc/session": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Sign in with the identity provider's response
+         * @description A response that is invalid, used or meant for another browser gets 403, and so does an account that is neither linked to a person nor
+         *     in one of `oidc.groups`. The session of a group's member ends after one hour, and cannot be extended.
+         */
+        post: operations["create_oidc_session"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/oidc/start": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Begin a sign-in at the identity provider
+         * @description The response sets a cookie, with which only this browser can finish the sign-in, within 15 minutes. Without a provider, it is 404.
+         */
+        post: operations["start_oidc_sign_in"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/overview": {
         parameters: {
             query?: never;
@@ -1350,7 +1433,7 @@ export interface paths {
          *     again: they keep their id, and get the new name and role.
          *
          *     To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
-         *     neither can API keys that expire or are restricted to certain queues or limits. A person must have entered their password in the last ten
+         *     neither can API keys that expire or are restricted to certain queues or limits. A person must have signed in within the last ten
          *     minutes.
          */
         post: operations["invite_person"];
@@ -1382,7 +1465,7 @@ export interface paths {
         /**
          * Change a person's name or role
          * @description A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created for others.
-         *     Their API keys can no longer manage people or keys.
+         *     Their API keys can no longer manage people or keys. A role that comes from a group cannot be changed here, and gets 403.
          */
         patch: operations["update_person"];
         trace?: never;
@@ -1400,6 +1483,8 @@ export interface paths {
          * Reset a password
          * @description This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
          *     `stanchion people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or keys.
+         *
+         *     It also unlinks their account at the identity provider, unless their role comes from a group. The new link can link it again.
          */
         post: operations["create_password_link"];
         delete?: never;
@@ -2104,6 +2189,7 @@ export interface paths {
          * Sign in
          * @description This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
          *     It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other origins get 403.
+         *     So does every attempt if `auth.passwords` is false.
          */
         post: operations["create_session"];
         /** Sign out */
@@ -2125,9 +2211,47 @@ export interface paths {
         /**
          * Extend your session
          * @description The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a screen that
-         *     refreshes itself does not prove that someone is there.
+         *     refreshes itself does not prove that someone is there. The session of a person whose role comes from a group is never extended.
          */
         post: operations["extend_session"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/session/link": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Sign in with a link
+         * @description This uses up a link from `stanchion people sign-in-link`, and needs neither a password nor the identity provider. Any other link
+         *     gets 404.
+         */
+        post: operations["use_sign_in_link"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/session/methods": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the ways to sign in */
+        get: operations["get_sign_in_methods"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -2163,7 +2287,7 @@ export interface paths {
         post?: never;
         /**
          * End one of your sessions
-         * @description All servers reject it within a second. You must have entered your password in the last ten minutes.
+         * @description All servers reject it within a second. You must have signed in within the last ten minutes.
          */
         delete: operations["revoke_session"];
         options?: never;
@@ -3070,6 +3194,42 @@ export interface components {
          */
         Attributes: {
             [key: string]: unknown;
+        };
+        /** @description A change of access or of the system's protection, a sign-in, or a count of refused requests. */
+        AuditEntry: {
+            /** @description Id of the entry. As `cursor`, it continues the list after this entry. */
+            id: string;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            occurred_at: string;
+            /**
+             * @description What has happened. Later releases can add actions.
+             * @example key.created
+             */
+            action: string;
+            /** @description Who has done it: `person:ID`, `key:ID`, `token:SUBJECT`, `command-line`, `investigator` or `server`. */
+            actor: string;
+            /** @description The actor's name at that time. */
+            actor_name?: string | null;
+            /** @description The actor's IP address. */
+            address?: string | null;
+            /** @description What was changed, such as `person:ID` or `webhook:NAME`. */
+            target?: string | null;
+            /** @description The target's name at that time. */
+            target_name?: string | null;
+            /** @description Further facts, which depend on the action. */
+            details: {
+                [key: string]: unknown;
+            };
+        };
+        /** @description Page of the audit log. */
+        AuditEntryPage: {
+            /** @description The entries. */
+            items: components["schemas"]["AuditEntry"][];
+            /** @description `cursor` for the next page; `null` on the last page. */
+            next_cursor?: string | null;
         };
         /**
          * @description Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as available. The values
@@ -5709,6 +5869,39 @@ export interface components {
             /** @description Variants in the order of the request, without unknown SKUs. */
             items: components["schemas"]["Offer"][];
         };
+        /** @description An account at an identity provider. */
+        OidcAccount: {
+            /** @description The provider's issuer. */
+            issuer: string;
+            /** @description The account's id there, from the claim `sub`. */
+            subject: string;
+        };
+        /** @description The identity provider's response for the account to link. */
+        OidcLinkInput: {
+            /** @description The query parameter `code`. */
+            code: string;
+            /** @description The query parameter `state`. */
+            state: string;
+        };
+        /** @description The identity provider's response. */
+        OidcSessionInput: {
+            /** @description The query parameter `code`. */
+            code: string;
+            /** @description The query parameter `state`. */
+            state: string;
+            /** @description Token of an invitation or a reset link, which links its person to the account. The two must have the same email address. */
+            token?: string;
+        };
+        /** @description A sign-in that continues at the identity provider. */
+        OidcStart: {
+            /** @description The provider's page. It sends the browser on to `oidc.redirect_uri`, with `code` and `state` in the query. */
+            url: string;
+        };
+        /** @description Options of a sign-in at the identity provider. */
+        OidcStartInput: {
+            /** @description Whether the provider must ask for the person's credentials even if they are signed in there. */
+            reauthenticate: boolean;
+        };
         /** @description The sum of the removed movements of a SKU at one location. */
         OpeningBalance: {
             /** @description Code of the location; `null` for backordered units. */
@@ -5803,7 +5996,7 @@ export interface components {
             /** @description Email address with which the person signs in. */
             email: string;
         };
-        /** @description A link that sets a password. */
+        /** @description An invitation, a reset link or a sign-in link. */
         PasswordLinkInput: {
             /** @description The link's token. */
             token: string;
@@ -5820,14 +6013,17 @@ export interface components {
             /** @description Email address, in lower case. */
             email: string;
             role: components["schemas"]["PersonRole"];
-            /** @description Whether the person can sign in; `false` until they use their invitation or reset link, and after their removal. */
+            /** @description Whether the person has a password; `false` until they set one with their invitation or reset link, and after their removal. */
             has_password: boolean;
+            oidc_account?: components["schemas"]["OidcAccount"] | null;
+            /** @description The provider's group that granted the role at the person's last successful sign-in; `null` for an invited person. */
+            group?: string | null;
             /**
              * Format: date-time
              * @description Time of the invitation.
              */
             created_at: string;
-            /** @description Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line. */
+            /** @description Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line and for a group. */
             created_by?: string | null;
             /**
              * Format: date-time
@@ -7171,7 +7367,10 @@ export interface components {
             email: string;
             /** @description Current password. */
             password: string;
-            /** @description Changes the password, and ends the person's other sessions. Their API keys can no longer manage people or keys. */
+            /**
+             * @description Changes the password, and ends the person's other sessions. It unlinks their account at the identity provider, and their API
+             *     keys can no longer manage people or keys.
+             */
             new_password?: string;
         };
         /** @description Your sessions. */
@@ -7300,6 +7499,13 @@ export interface components {
             decimals?: number | null;
             /** @description Ignored, like `decimals`. */
             product_url?: string | null;
+        };
+        /** @description The ways in which people can sign in. */
+        SignInMethods: {
+            /** @description Whether passwords are accepted. */
+            password: boolean;
+            /** @description Whether an identity provider is configured. */
+            oidc: boolean;
         };
         /** @description A change that a bulk change or an undo leaves out. */
         SkippedChange: {
@@ -8850,6 +9056,8 @@ export type AlertResult = components['schemas']['AlertResult'];
 export type AlertResults = components['schemas']['AlertResults'];
 export type Allocation = components['schemas']['Allocation'];
 export type Attributes = components['schemas']['Attributes'];
+export type AuditEntry = components['schemas']['AuditEntry'];
+export type AuditEntryPage = components['schemas']['AuditEntryPage'];
 export type Availability = components['schemas']['Availability'];
 export type BadLine = components['schemas']['BadLine'];
 export type BestSeller = components['schemas']['BestSeller'];
@@ -9028,6 +9236,11 @@ export type MovementKind = components['schemas']['MovementKind'];
 export type MovementPage = components['schemas']['MovementPage'];
 export type Offer = components['schemas']['Offer'];
 export type OfferList = components['schemas']['OfferList'];
+export type OidcAccount = components['schemas']['OidcAccount'];
+export type OidcLinkInput = components['schemas']['OidcLinkInput'];
+export type OidcSessionInput = components['schemas']['OidcSessionInput'];
+export type OidcStart = components['schemas']['OidcStart'];
+export type OidcStartInput = components['schemas']['OidcStartInput'];
 export type OpeningBalance = components['schemas']['OpeningBalance'];
 export type OverrideInput = components['schemas']['OverrideInput'];
 export type OverrideList = components['schemas']['OverrideList'];
@@ -9131,6 +9344,7 @@ export type ShopFileFormat = components['schemas']['ShopFileFormat'];
 export type ShopFileReport = components['schemas']['ShopFileReport'];
 export type ShopFileWarning = components['schemas']['ShopFileWarning'];
 export type ShopInput = components['schemas']['ShopInput'];
+export type SignInMethods = components['schemas']['SignInMethods'];
 export type SkippedChange = components['schemas']['SkippedChange'];
 export type SkippedChangePage = components['schemas']['SkippedChangePage'];
 export type SkippedChangeReason = components['schemas']['SkippedChangeReason'];
@@ -10464,6 +10678,115 @@ export interface operations {
             };
             /** @description Validation failed (`validation`) */
             422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_audit_entries: {
+        parameters: {
+            query?: {
+                /** @description Only this action, such as `key.created`, or those of one kind, such as `key.*` */
+                action?: string;
+                /** @description Only entries with this `actor` */
+                actor?: string;
+                /** @description Only entries with this `target` */
+                target?: string;
+                /** @description Only changes at or after this time */
+                since?: string;
+                /** @description Only changes before this time */
+                until?: string;
+                /** @description Sort order; default `newest` */
+                sort?: "newest" | "oldest";
+                /** @description Maximum number of entries; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page, or the `id` of the last entry that you have read */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AuditEntryPage"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -14407,7 +14730,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
+            /** @description Recent sign-in required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
@@ -17869,6 +18192,402 @@ export interface operations {
             };
         };
     };
+    link_oidc_account: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["OidcLinkInput"];
+            };
+        };
+        responses: {
+            /** @description The person */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Person"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Recent sign-in required (`reauthentication-required`); Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    create_oidc_session: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["OidcSessionInput"];
+            };
+        };
+        responses: {
+            /** @description The session */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Session"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    start_oidc_sign_in: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["OidcStartInput"];
+            };
+        };
+        responses: {
+            /** @description Where to continue */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["OidcStart"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     get_overview: {
         parameters: {
             query?: never;
@@ -18362,7 +19081,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
+            /** @description Recent sign-in required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
@@ -18588,7 +19307,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
+            /** @description Recent sign-in required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
@@ -18706,7 +19425,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
+            /** @description Recent sign-in required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
@@ -18846,7 +19565,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
+            /** @description Recent sign-in required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
@@ -24371,6 +25090,203 @@ export interface operations {
             };
         };
     };
+    use_sign_in_link: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PasswordLinkInput"];
+            };
+        };
+        responses: {
+            /** @description The session */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Session"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_sign_in_methods: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The ways to sign in */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SignInMethods"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     list_sessions: {
         parameters: {
             query?: never;
@@ -24509,7 +25425,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Recent password required (`reauthentication-required`); Insufficient scope (`forbidden`) */
+            /** @description Recent sign-in required (`reauthentication-required`); Insufficient scope (`forbidden`) */
             403: {
                 headers: {
                     [name: string]: unknown;
