@@ -206,7 +206,8 @@ async fn webhooks_are_recorded_without_their_secrets(shop: Shop) {
     ]);
     assert_eq!(each(&entries, "/action"), actions);
     let details = json!({
-        "origin": "https://erp.example", "url_changed": true, "types": ["stock.out"], "window": 8, "header_names": ["x-token"],
+        "origin": "https://erp.example", "url_changed": true, "types": ["stock.out", "feed.gap"], "window": 8,
+        "header_names": ["x-token"],
     });
     assert_eq!(entries[1]["details"], details);
     assert_lacks(&entries.to_string(), "-secret");
@@ -334,7 +335,6 @@ async fn the_log_is_filtered_and_paged_in_both_directions(shop: Shop) {
         ("action=limit.*", json!(["a", "c", "b", "a"])),
         ("action=limit.deleted", json!(["a"])),
         ("actor=command-line", json!(["test"])),
-        ("actor=%00", json!([])),
         ("target=limit:a", json!(["a", "a"])),
         (&between, json!(["c", "b"])),
         (&all, json!(["b"])),

@@ -57,4 +57,6 @@ async fn commands_notice_another_secret(site: Site) {
     let mut server = Server::start(with("x", &["serve", "--listen", "127.0.0.1:0"])).await;
     server.key = new_key(with("x", &[]), "ops").await;
     server.get("/v1/switches").await;
+    let changes = server.get("/v1/audit-log?action=secret.changed").await;
+    assert_eq!(changes["items"].as_array().map(Vec::len), Some(1));
 }

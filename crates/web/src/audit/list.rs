@@ -5,7 +5,6 @@ use stanchion_kernel::Timestamp;
 use stanchion_store::query::Row;
 use stanchion_store::{Statement, StoreError};
 
-use super::entry::storable;
 use super::{ActionFilter, AuditLog};
 
 static LIST: Statement = Statement::new("audit_list", include_str!("list.sql"));
@@ -61,8 +60,8 @@ impl AuditLog {
         });
         let texts = [
             action,
-            filter.actor.map(|actor| ("actor", storable(&actor))),
-            filter.target.map(|target| ("target", storable(&target))),
+            filter.actor.map(|actor| ("actor", actor)),
+            filter.target.map(|target| ("target", target)),
         ];
         let times = [
             filter.since.map(|since| ("since", since)),
