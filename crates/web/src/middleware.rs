@@ -110,6 +110,8 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
     if let Some(outage) = refusal.take_if(|problem| problem.kind().status().is_server_error()) {
         return outage.into_response();
     }
+    // A wrong API key counts as such even if it gets 429.
+    let credentials_status = refusal.as_ref().map(|problem| problem.kind().status());
     let cost = limits::cost(request.uri(), MAX_LIMIT);
     let limited = route.check_rate_limits(&caller, refusal.is_some(), cost);
     let (refusal, quota) = match limited.await {
@@ -137,7 +139,8 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
             }
         }
     };
-    route.count_if_refused(response.status(), &identity, client);
+    let status = credentials_status.unwrap_or(response.status());
+    route.count_if_refused(status, &identity, client);
     quota.add(&mut response);
     response
 }

@@ -63,10 +63,9 @@ const HISTORY: &str =
     "SELECT entry FROM stanchion_guard.entries WHERE id < $1 ORDER BY id DESC LIMIT $2";
 const HAS_UNAUDITED: &str =
     "SELECT id FROM stanchion_guard.entries WHERE NOT is_audited ORDER BY id LIMIT 1";
-const UNAUDITED: &str = "SELECT e.id, e.entry,
-        (SELECT p.entry FROM stanchion_guard.entries AS p WHERE p.subject = e.subject AND p.id < e.id ORDER BY p.id DESC LIMIT 1) AS previous
-    FROM stanchion_guard.entries AS e WHERE NOT e.is_audited ORDER BY e.id LIMIT 100
-    FOR UPDATE OF e SKIP LOCKED --? postgres";
+const UNAUDITED: &str =
+    "SELECT id, entry FROM stanchion_guard.entries WHERE NOT is_audited ORDER BY id LIMIT 100
+    FOR UPDATE SKIP LOCKED --? postgres";
 
 /// Creates a query on a reserved connection, because mitigations are needed most while the pool is exhausted.
 fn query(name: &'static str, sql: &'static str) -> Query {
@@ -129,30 +128,39 @@ pub(crate) async fn has_unaudited(store: &Store) -> Result<bool, StoreError> {
     Ok(!found.await?.is_empty())
 }
 
-/// Marks up to 100 entries as audited, and returns them, oldest first, for the caller to record in the same transaction. It leaves out an
-/// entry that only repeats the previous request for its switch. Returns `None` if no entry is left that another transaction has not taken.
+/// Marks up to 100 entries as audited, and returns them, oldest first, for the caller to record in the same transaction. Returns `None` if
+/// no entry is left that another transaction has not taken.
+///
+/// The stored entries lose the caller's name and address, because this history is kept for longer than the audit log.
 pub async fn take_unaudited(tx: &mut Tx) -> Result<Option<Vec<Entry>>, StoreError> {
     let rows = Query::new("guard_unaudited", UNAUDITED).run_in(tx, |row| {
-        let previous = row.get::<Option<String>>("previous").ok().flatten();
-        let previous: Option<Entry> = previous.and_then(|json| serde_json::from_str(&json).ok());
         // A damaged entry must not hold up the later ones.
-        let entry = entry(row).ok().flatten();
-        let change =
-            entry.filter(|entry| !previous.is_some_and(|previous| entry.repeats(&previous)));
-        Ok((row.get::<Uuid>("id")?, change))
+        let json = row.get::<String>("entry").ok();
+        Ok((row.get::<Uuid>("id")?, json))
     });
     let rows = rows.await?;
     if rows.is_empty() {
         return Ok(None);
     }
     let mut changes = Vec::new();
-    for (id, change) in rows {
-        let sql = "UPDATE stanchion_guard.entries SET is_audited = true WHERE id = $1";
-        let mark = Query::new("guard_audited", sql).bind(id);
+    for (id, json) in rows {
+        let sql = "UPDATE stanchion_guard.entries SET is_audited = true, entry = coalesce($2, entry) WHERE id = $1";
+        let mark = Query::new("guard_audited", sql)
+            .bind(id)
+            .bind(json.as_deref().and_then(without_name_and_address));
         mark.run_in(tx, |_| Ok(())).await?;
-        changes.extend(change);
+        changes.extend(json.and_then(|json| serde_json::from_str::<Entry>(&json).ok()));
     }
     Ok(Some(changes))
+}
+
+/// Edits the JSON and not an [`Entry`], so that the fields of a later release stay.
+fn without_name_and_address(json: &str) -> Option<String> {
+    let mut entry: serde_json::Value = serde_json::from_str(json).ok()?;
+    let origin = entry.get_mut("origin")?.as_object_mut()?;
+    origin.remove("credential_name");
+    origin.remove("address");
+    Some(entry.to_string())
 }
 
 fn entry(row: &Row<'_>) -> Result<Option<Entry>, StoreError> {

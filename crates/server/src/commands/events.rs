@@ -5,6 +5,7 @@ use anyhow::ensure;
 use clap::{Args, Subcommand};
 use stanchion_events::ALL_SWITCHES;
 use stanchion_guard::{Action, Mitigations, Name, Origin, Switch};
+use stanchion_web::audit::Actor;
 
 use super::{Session, print};
 use crate::database;
@@ -65,13 +66,13 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let author = arguments.author.filter(|name| !name.is_empty());
     let origin = Origin {
         credential: "stanchion events".to_owned(),
+        credential_name: author.clone(),
         author,
-        reason: None,
         ..Origin::default()
     };
     let is_enabled = arguments.verb == Verb::Resume;
     if let Some(name) = arguments.webhook.filter(|_| is_enabled) {
-        stanchion_events::resume(&host, &name.to_string()).await?;
+        stanchion_events::resume(&host, &name.to_string(), Actor::command_line()).await?;
     }
     set(&host.guard.mitigations, switches, is_enabled, origin).await?;
     Ok(ExitCode::SUCCESS)

@@ -6,7 +6,7 @@ use reqwest::{Method, RequestBuilder, StatusCode};
 use serde_json::{Value, json};
 use stanchion_guard::{self as guard, Effect, Mitigation, Origin, Switch};
 use stanchion_store::query::Query;
-use stanchion_testkit::{assert_lacks, eventually, hold};
+use stanchion_testkit::{assert_contains, assert_lacks, eventually, hold};
 use stanchion_web::audit::{self, Action, Actor, AuditLogSection, Entry};
 use stanchion_web::auth::Scope;
 
@@ -187,6 +187,7 @@ async fn webhooks_are_recorded_without_their_secrets(shop: Shop) {
     let now = json!({"since": shop.world.store.clock().now()});
     for (verb, body) in [
         ("rotate-secret", json!({})),
+        ("resume", Value::Null),
         ("replay", now),
         ("skip", Value::Null),
     ] {
@@ -200,6 +201,7 @@ async fn webhooks_are_recorded_without_their_secrets(shop: Shop) {
         "webhook.created",
         "webhook.updated",
         "webhook.secret_rotated",
+        "webhook.resumed",
         "webhook.replayed",
         "webhook.skipped",
         "webhook.deleted",
@@ -219,18 +221,25 @@ async fn a_change_is_not_stored_without_its_entry(shop: Shop) {
     shop.send(Method::PUT, "/v1/shop", currency).await;
     let key = json!({"name": "new", "scopes": ["ops"]});
     let erp = webhook("https://erp.example/");
+    let ada = json!({"email": "ada@shop.example", "name": "Ada", "role": "owner"});
     let changes = [
         (Method::POST, "/v1/keys", key),
+        (Method::POST, "/v1/people", ada),
         (Method::PUT, "/v1/limits/mails", limit(7)),
         (Method::PUT, "/v1/markets/ch", json!({"currency": "CHF"})),
         (Method::PUT, "/v1/webhooks/erp", erp),
     ];
+    let own_key = shop.actor().await.replace("key:", "/v1/keys/");
     shop.execute(HIDE_LOG).await;
     for (method, path, body) in &changes {
         let status = shop.request(method.clone(), path, body).status().await;
         assert!(status.is_server_error(), "{path}: {status}");
     }
+    let revoke = shop.request(Method::DELETE, &own_key, &Value::Null);
+    assert!(revoke.status().await.is_server_error());
     shop.execute(SHOW_LOG).await;
+    let people = shop.send(Method::GET, "/v1/people", Value::Null).await;
+    assert_eq!(people["items"], json!([]));
     assert_eq!(shop.world.keys.list(None, 10).await.unwrap().len(), 1);
     for (method, path, body) in changes {
         shop.request(method, path, &body).fetch().created().await;
@@ -266,19 +275,31 @@ async fn switches_and_mitigations_work_without_the_log_and_are_recorded_later(sh
     let all_copied = async || !mitigations.has_unaudited().await.unwrap();
     eventually("the changes are copied", SOON, all_copied).await;
     let entries = shop.entries().await;
-    let actions = json!(["switch.set", "mitigation.started", "mitigation.ended"]);
+    let actions = json!([
+        "switch.set",
+        "switch.set",
+        "mitigation.started",
+        "mitigation.ended"
+    ]);
     assert_eq!(each(&entries, "/action"), actions);
     let actor = shop.actor().await;
     assert_eq!(
         each(&entries, "/actor"),
-        json!([actor, "investigator", actor])
+        json!([actor, actor, "investigator", actor])
     );
     assert_eq!(entries[0]["actor_name"], "test");
     assert_eq!(entries[0]["address"], "127.0.0.1");
     assert_eq!(entries[0]["target"], "switch:imports");
     let details = json!({"enabled": false, "reason": "stocktaking"});
     assert_eq!(entries[0]["details"], details);
-    assert_eq!(entries[1]["occurred_at"], json!(started.unwrap().at));
+    assert_eq!(entries[2]["occurred_at"], json!(started.unwrap().at));
+    // The guard's own history has no retention.
+    let stored = Query::new("test", "SELECT entry FROM stanchion_guard.entries");
+    let stored = stored.read(&shop.world.store, |row| row.get::<String>("entry"));
+    let stored = stored.await.unwrap().concat();
+    assert_contains(&stored, "stocktaking");
+    assert_lacks(&stored, "127.0.0.1");
+    assert_lacks(&stored, "credential_name");
 }
 
 async fn refusals_are_counted_in_one_entry_without_what_was_typed(shop: Shop) {
@@ -293,13 +314,18 @@ async fn refusals_are_counted_in_one_entry_without_what_was_typed(shop: Shop) {
     let swapped = json!({"email": "tulip@gravel.ferry", "password": "ada@shop.example"});
     let sign_in = world.request(Method::POST, "/v1/session").json(&swapped);
     assert_eq!(sign_in.status().await, StatusCode::UNAUTHORIZED);
+    let forged = json!({"token": "forged"});
+    let link = world
+        .request(Method::POST, "/v1/session/link")
+        .json(&forged);
+    assert_eq!(link.status().await, StatusCode::NOT_FOUND);
 
     shop.start_tasks();
     let entries = shop.wait_for_entries(3).await;
     assert_lacks(&entries.to_string(), "tulip");
     assert_lacks(&entries.to_string(), "my guess");
     let sign_ins = shop.page("action=session.refused").await;
-    assert_eq!(each(&sign_ins["items"], "/details/count"), json!([1]));
+    assert_eq!(each(&sign_ins["items"], "/details/count"), json!([2]));
     let requests = shop.page("action=request.refused").await;
     let details = &requests["items"][0]["details"];
     assert_eq!(details["addresses"], json!({"127.0.0.1": 31}));
@@ -402,4 +428,20 @@ async fn a_reader_misses_no_entry_that_commits_late_on_postgres() {
     tokio::join!(second, commit_late);
     let actions = each(&shop.entries().await, "/action");
     assert_eq!(actions, json!(["secret.changed", "limit.created"]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_switch_does_not_wait_for_a_writer_of_the_log_on_postgres() {
+    let shop: Shop = on(true).await;
+    shop.start_tasks();
+    let mut stuck = shop.world.store.begin().await.unwrap();
+    let entry = Entry::new(Actor::command_line(), Action::SecretChanged);
+    audit::record(&mut stuck, entry).await.unwrap();
+    let off = json!({"enabled": false});
+    let result = shop.send(Method::PUT, "/v1/switches/imports", off).await;
+    assert_eq!(result["stored"], true);
+    stuck.rollback().await.unwrap();
+    let entries = shop.wait_for_entries(1).await;
+    assert_eq!(each(&entries, "/action"), json!(["switch.set"]));
 }

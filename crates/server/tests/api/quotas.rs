@@ -403,6 +403,13 @@ async fn invalid_credentials_cost_a_token() {
         problem(guess().await, "unauthenticated").await;
     }
     problem(guess().await, "quota-exceeded").await;
+
+    // The audit log counts the guess that got 429 too.
+    let world = &server.world;
+    world.host.audit_log.flush_counts().await.unwrap();
+    let operator = world.key(&[Scope::Ops]).await;
+    let log = world.get_as(&operator, "/v1/audit-log?action=request.refused");
+    assert_eq!(log.fetch().ok().await["items"][0]["details"]["count"], 3);
 }
 
 #[tokio::test]

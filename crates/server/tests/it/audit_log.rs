@@ -50,7 +50,8 @@ async fn read_across_a_restore(original: Site, copy: Site) {
 
     // The backup lacks these changes. No server is running, so the switches are recorded after the next start.
     new_key(original.command(&[]), "ops").await;
-    original.succeed(&["events", "pause"]).await;
+    let pause = ["events", "pause", "--author", "grace"];
+    original.succeed(&pause).await;
     let server = serve(&original, &key).await;
     let before = read(&server, "0", 6).await;
     server.stop().await;
@@ -66,6 +67,7 @@ async fn read_across_a_restore(original: Site, copy: Site) {
     assert_eq!(before[0]["actor"], "command-line");
     assert_eq!(before[0]["actor_name"], "ada");
     assert_eq!(before[5]["actor"], "command-line");
+    assert_eq!(before[5]["actor_name"], "grace");
 
     let (status, restore) = finish(copy.command(&["restore", backup, "--end", "jobs"])).await;
     assert!(status.success(), "{}", restore.stderr());

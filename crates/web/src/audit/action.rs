@@ -70,6 +70,8 @@ actions! {
     WebhookDeleted = "webhook.deleted",
     /// A webhook got a new signing secret.
     WebhookSecretRotated = "webhook.secret_rotated",
+    /// A webhook was resumed although its receiver had asked for a pause, and its failed events were sent again.
+    WebhookResumed = "webhook.resumed",
     /// A webhook's past events were sent again.
     WebhookReplayed = "webhook.replayed",
     /// A webhook's waiting events were dropped.

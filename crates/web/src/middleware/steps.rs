@@ -85,12 +85,16 @@ impl Middleware {
         limits.refund_collective(limiter, is_anonymous, cost).await;
     }
 
-    /// Counts a failed sign-in or a refused request for the audit log. Most guesses of a password end at its rate limit, so that counts too.
+    /// Counts a failed sign-in or a refused request for the audit log. Most guesses of a password end at its rate limit, so that counts too,
+    /// and so does the 404 of a link that is not valid.
     pub(super) fn count_if_refused(&self, status: StatusCode, identity: &Identity, client: Client) {
         let log = &self.shared.audit_log;
         let refusals = match (status, self.route.info.kind) {
             (
-                StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::TOO_MANY_REQUESTS,
+                StatusCode::UNAUTHORIZED
+                | StatusCode::FORBIDDEN
+                | StatusCode::NOT_FOUND
+                | StatusCode::TOO_MANY_REQUESTS,
                 RouteKind::SignIn,
             ) => &log.failed_sign_ins,
             (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, _) => &log.refused_requests,

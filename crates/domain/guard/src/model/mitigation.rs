@@ -76,15 +76,6 @@ pub struct Entry {
     pub origin: Origin,
 }
 
-impl Entry {
-    /// Whether the same caller sets a switch to the same value again. Starting a mitigation again is a change, because it then ends later.
-    pub(crate) fn repeats(&self, previous: &Self) -> bool {
-        matches!(self.action, Action::Set(..))
-            && self.action == previous.action
-            && self.origin.credential == previous.origin.credential
-    }
-}
-
 impl Effect {
     /// Whether both effects set the same switch or scope.
     pub(crate) fn has_target_of(&self, other: &Self) -> bool {

@@ -13,6 +13,7 @@ const KINDS = {
   "session.refused": "Failed sign-ins",
   "request.refused": "Refused requests",
   "key.*": "API keys",
+  "secret.*": "The server’s secret",
   "limit.*": "Rate limits",
   "webhook.*": "Webhooks",
   "switch.*": "Switches",
@@ -26,7 +27,7 @@ const ACTIONS = {
   "person.invited": "Invited a person",
   "person.updated": "Changed a person",
   "person.removed": "Removed a person",
-  "person.link_created": "Created a sign-in link",
+  "person.link_created": "Reset a person’s sign-in",
   "person.password_changed": "Set a password",
   "person.linked": "Linked a company account",
   "session.started": "Signed in",
@@ -45,6 +46,7 @@ const ACTIONS = {
   "webhook.updated": "Changed a webhook",
   "webhook.deleted": "Deleted a webhook",
   "webhook.secret_rotated": "Rotated a webhook’s secret",
+  "webhook.resumed": "Resumed a webhook",
   "webhook.replayed": "Replayed a webhook’s events",
   "webhook.skipped": "Skipped a webhook’s events",
   "switch.set": "Set a switch",
@@ -181,8 +183,8 @@ function columns(filters) {
     {
       title: "What",
       kind: "wide",
-      cell: ({ action, target, target_name }) => [
-        h("div", {}, ACTIONS[action] ?? action),
+      cell: ({ action, details, target, target_name }) => [
+        h("div", {}, describe(action, details)),
         target && filterLink("target", target, target_name || target),
       ],
     },
@@ -197,6 +199,13 @@ function columns(filters) {
         }),
     },
   ];
+}
+
+/** @param {string} action @param {Record<string, unknown>} details */
+function describe(action, details) {
+  // Unlike a reset, this link leaves the person's password and sessions alone.
+  if (details.signs_in) return "Created a sign-in link";
+  return ACTIONS[action] ?? action;
 }
 
 /** @param {string} name @param {any} value */

@@ -11,6 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_guard::Name;
 use stanchion_kernel::Timestamp;
+use stanchion_web::audit::Actor;
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{Named, Optional, PageSize, Query, QueryParameters, Strict};
 use stanchion_web::{Problem, ProblemKind};
@@ -338,7 +339,7 @@ pub(crate) async fn resume_webhook(
     let webhook = find(&events, &name).await?;
     webhook.spec.types.authorize_unless_operator(&caller)?;
     require_operator_if_configured(&webhook, &caller)?;
-    crate::resume(&events.services.host, &name).await?;
+    crate::resume(&events.services.host, &name, Actor::from(&caller)).await?;
     tracing::info!(webhook = %name, by = caller.key(), "resumed a webhook");
     let resumed = find(&events, &name).await?;
     status(&events, &resumed).await.map(Json)

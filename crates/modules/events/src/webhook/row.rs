@@ -8,7 +8,7 @@ use stanchion_store::feed::ClientPosition;
 use stanchion_store::query::{self, Query};
 use stanchion_store::{Migration, Migrations, Store, StoreError, Tx};
 use stanchion_web::Host;
-use stanchion_web::audit::{self, Entry};
+use stanchion_web::audit::{self, Action, Actor, Entry};
 
 use super::send::is_gone;
 use super::{Definition, failed};
@@ -118,7 +118,8 @@ impl Record {
             .iter()
             .any(|record| record.name == name && is_gone(record.wait))
         {
-            resume(host, name).await?;
+            end_pause(host, name).execute(&host.store).await?;
+            failed::restart_retries(&host.store, name).await?;
         }
         Ok(())
     }
@@ -183,12 +184,20 @@ pub async fn is_stored(store: &Store, name: &str) -> Result<bool, StoreError> {
 }
 
 /// Ends the pause that the receiver of a webhook has asked for, and the backoff of its failed events. It changes no switch.
-pub async fn resume(host: &Host, name: &str) -> Result<(), StoreError> {
-    let sql = "UPDATE stanchion_events.webhooks SET retry_at = NULL, revision = $2 WHERE name = $1";
-    let resume = Query::new("webhook_resume", sql).bind(name.to_owned());
-    let resume = resume.bind(host.ids.next().to_string());
-    resume.execute(&host.store).await?;
+pub async fn resume(host: &Host, name: &str, by: Actor) -> Result<(), StoreError> {
+    let mut tx = host.store.begin().await?;
+    end_pause(host, name).run_in(&mut tx, |_| Ok(())).await?;
+    let entry = Entry::new(by, Action::WebhookResumed).named_target(name);
+    audit::record(&mut tx, entry).await?;
+    tx.commit().await?;
     failed::restart_retries(&host.store, name).await
+}
+
+fn end_pause(host: &Host, name: &str) -> Query {
+    let sql = "UPDATE stanchion_events.webhooks SET retry_at = NULL, revision = $2 WHERE name = $1";
+    Query::new("webhook_resume", sql)
+        .bind(name.to_owned())
+        .bind(host.ids.next().to_string())
 }
 
 /// The row of a webhook, as one process uses it.
