@@ -1,6 +1,7 @@
 """Extracts the samples of one language from the documents into the current directory, and runs them: `samples.py extract|run ts|python`.
 
-A sample is a block that mentions `stanchion`. It must be complete, except that it can use the client without creating it.
+A sample is a block that mentions `stanchion`. It must be complete, except that it can use the client without creating it. A block that
+starts with a file name is part of an application, and `apps/test_workers.py` runs it there.
 """
 
 import os
@@ -30,7 +31,7 @@ def extract(language):
     prelude = prelude.replace("URL", URL).replace("KEY", os.environ["KEY"])
     for page in [*GUIDES, f"clients/{package}/README.md"]:
         blocks = re.findall(rf"^```{language}\n(.*?)^```", (ROOT / page).read_text("utf-8"), re.MULTILINE | re.DOTALL)
-        samples = [block for block in blocks if re.search(r"\bstanchion\b", block)]
+        samples = [block for block in blocks if re.search(r"\bstanchion\b", block) and not re.match(r"# \S+\.py\n", block)]
         assert samples, f"{page} has no sample in {package}"
         for number, sample in enumerate(samples, 1):
             text = sample if "Stanchion(" in sample else prelude + sample

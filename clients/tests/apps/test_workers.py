@@ -55,7 +55,7 @@ def database():
 )
 def test_the_handbooks_recipe_runs_more_jobs_than_the_pool_has_connections(database, queue, tmp_path, app, recipe, command, kinds):
     directory = shutil.copytree(APPS / app, tmp_path / app)
-    page = Path(os.environ["HANDBOOK"], "worker-databases.md").read_text("utf-8")
+    page = Path(os.environ["HANDBOOK"], "workers.md").read_text("utf-8")
     (directory / recipe).parent.mkdir(parents=True, exist_ok=True)
     (directory / recipe).write_text(re.search(rf"```python\n# {recipe}\n(.*?)```", page, re.DOTALL)[1])
     failing = [queue.enqueue("fail", ONCE, number=number) for number in range(100, 106)]
