@@ -54,7 +54,7 @@ section! {
         /// Address of the gRPC rate limit service for Envoy; disabled if unset. It requires no credentials, so make sure that only your
         /// proxies can reach it.
         envoy_listen: Option<SocketAddr> = None, Address;
-        /// Limits for Envoy's descriptors. `docs/envoy.md` describes their keys.
+        /// Limits for Envoy's descriptors. `docs/distributed-limits.md` describes their keys.
         envoy_rules: Vec<Rule> = Vec::new(), Tables("`domain`, `entries` and `limit`");
         /// Rate limits. Setting this list replaces the default limit. `docs/limits.md` describes their keys.
         limits: Vec<LimitEntry> = vec![LimitEntry::anonymous()], Tables("`name`, `rate`, `burst` and `per`");
