@@ -17,7 +17,7 @@ use self::checked::{read, save};
 
 const SHOPIFY: &str = include_str!("shop_files/shopify.EUR.csv");
 const WOOCOMMERCE: &str = include_str!("shop_files/woocommerce.USD.csv");
-const GUIDE: &str = include_str!("../../../../../docs/reference/moving.md");
+const GUIDE: &str = include_str!("../../../../../docs/moving.md");
 
 /// Imports drafts into a catalog, and returns each plan with the product that it has written.
 fn import(catalog: &mut Vec<Product>, drafts: &[ShopProduct]) -> Vec<(Plan, Option<Product>)> {
