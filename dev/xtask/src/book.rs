@@ -11,19 +11,15 @@ use crate::test::conda_tool;
 
 /// Version in conda-forge. Building mdBook takes minutes.
 const MDBOOK: &str = "0.5.*";
-/// Source and destination of each book. The outer one comes first, because mdBook empties the destination.
-const BOOKS: [(&str, &str); 2] = [("docs", "book"), ("docs/decisions", "book/decisions")];
 /// Pages that mdBook adds. The first has links to the root of a site, and the second repeats all chapters.
 const SKIPPED: [&str; 2] = ["404.html", "print.html"];
 
 pub(crate) fn run() -> anyhow::Result<()> {
     let target = Metadata::load()?.target_directory;
     let book = target.join("book");
-    for (source, destination) in BOOKS {
-        let mut mdbook = conda_tool("mdbook", MDBOOK, &target.join("tools"))?;
-        mdbook.arg("build").arg(shell::root().join(source));
-        shell::run(mdbook.arg("--dest-dir").arg(target.join(destination)))?;
-    }
+    let mut mdbook = conda_tool("mdbook", MDBOOK, &target.join("tools"))?;
+    mdbook.arg("build").arg(shell::root().join("docs"));
+    shell::run(mdbook.arg("--dest-dir").arg(&book))?;
     let broken = broken_links(&book.canonicalize()?, &book)?;
     ensure!(broken.is_empty(), "broken links:\n{}", broken.join("\n"));
     Ok(())

@@ -297,7 +297,7 @@ async fn the_type_of_every_problem_is_the_url_of_its_explanation() {
 #[test]
 fn all_tests_in_the_security_chapter_exist() {
     let root = in_repository(".");
-    let chapter = std::fs::read_to_string(root.join("docs/security.md")).unwrap();
+    let chapter = std::fs::read_to_string(root.join("contributing/owasp.md")).unwrap();
     let named = chapter
         .lines()
         .filter_map(|line| line.strip_prefix("* `crates/")?.strip_suffix('`'));

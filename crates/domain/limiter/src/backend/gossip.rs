@@ -2,7 +2,7 @@
 //! it admits. [`crate::gossip`] has the counters and the bound on the excess.
 //!
 //! The crate chitchat implements membership and replication: each node has a map of strings, and the others fetch missing entries over UDP.
-//! `docs/decisions/0018-gossip.md` explains this choice.
+//! `contributing/decisions/0018-gossip.md` explains this choice.
 //!
 //! **The protocol is not authenticated.** A client that reaches the port can debit every bucket or pretend to be a node, so the port
 //! belongs on a private network. Keys are sent as hashes.

@@ -27,7 +27,7 @@ async fn check_migrations(site: Site) {
         let released = &release.shops[shop.database()].migrations;
         assert!(
             release.version != THIS_VERSION || current.len() <= released.len(),
-            "{THIS_VERSION} was released with fewer migrations; set the next version, as docs/releases.md describes"
+            "{THIS_VERSION} was released with fewer migrations; set the next version, as contributing/releasing.md describes"
         );
         for (step, checksum) in released {
             assert_eq!(
