@@ -1,9 +1,13 @@
 use std::fmt::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use stanchion_kernel::AtomicFile;
 
+/// Directory of the published reports, relative to the root of the repository.
+pub(crate) const DIRECTORY: &str = "dev/lab/reports";
+/// Directory of their charts. The handbook shows them too, and mdBook copies only the files below `docs`.
+const CHARTS: &str = "docs/benchmarks";
 const TABLE_HEAD: &str =
     "| measurement | result | comparison in the same run | target | met |\n|---|---|---|---|---|\n";
 
@@ -109,6 +113,16 @@ impl Report {
     }
 }
 
+/// Returns the path of a chart, and the link to it from a report in `directory`. Only a published report replaces the handbook's chart.
+pub(crate) fn chart(directory: &Path, name: &str) -> (PathBuf, String) {
+    if directory == Path::new(DIRECTORY) {
+        let link = format!("../../../{CHARTS}/{name}");
+        (Path::new(CHARTS).join(name), link)
+    } else {
+        (directory.join(name), name.to_owned())
+    }
+}
+
 /// Returns the text between a report's first two paragraphs (its title and the machine) and its table.
 fn introduction(report: &str) -> Option<&str> {
     let (head, _) = report.split_once(TABLE_HEAD)?;
@@ -143,6 +157,16 @@ mod tests {
             .unwrap();
         let text = std::fs::read_to_string(path).unwrap();
         assert!(text.contains(&kept) && !text.contains("Stale"), "{text}");
+    }
+
+    #[test]
+    fn only_a_published_report_draws_into_the_handbook() {
+        let (path, link) = chart(Path::new(DIRECTORY), "stock.svg");
+        assert_eq!(path, Path::new("docs/benchmarks/stock.svg"));
+        assert_eq!(link, "../../../docs/benchmarks/stock.svg");
+        let (path, link) = chart(Path::new("results"), "stock.svg");
+        assert_eq!(path, Path::new("results/stock.svg"));
+        assert_eq!(link, "stock.svg");
     }
 
     #[test]

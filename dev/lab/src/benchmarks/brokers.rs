@@ -34,7 +34,7 @@ pub(crate) struct Options {
     #[arg(long, default_value_t = 60_000, value_parser = clap::value_parser!(u64).range(20_000..=60_000))]
     messages: u64,
     /// Directory for the report
-    #[arg(long, default_value = "docs/benchmarks")]
+    #[arg(long, default_value = crate::report::DIRECTORY)]
     out: PathBuf,
 }
 

@@ -27,7 +27,7 @@ const OPEN_LISTS: u32 = 44;
 #[derive(clap::Args)]
 pub(crate) struct Options {
     /// Directory for the report
-    #[arg(long, default_value = "docs/benchmarks")]
+    #[arg(long, default_value = crate::report::DIRECTORY)]
     out: PathBuf,
 }
 

@@ -48,7 +48,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "DIRECTORY")]
     converted: Option<PathBuf>,
     /// Directory for the report of the benchmark
-    #[arg(long, default_value = "docs/benchmarks")]
+    #[arg(long, default_value = crate::report::DIRECTORY)]
     out: PathBuf,
 }
 

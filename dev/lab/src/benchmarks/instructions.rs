@@ -29,7 +29,7 @@ const METHOD: &str = include_str!("instructions/method.md");
 #[derive(clap::Args)]
 pub(crate) struct Options {
     /// Directory for the report
-    #[arg(long, default_value = "docs/benchmarks")]
+    #[arg(long, default_value = crate::report::DIRECTORY)]
     out: PathBuf,
 }
 

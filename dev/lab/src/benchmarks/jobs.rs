@@ -18,7 +18,7 @@ pub(crate) struct Options {
     #[arg(long, default_value_t = 5)]
     seconds: u32,
     /// Directory for the report
-    #[arg(long, default_value = "docs/benchmarks")]
+    #[arg(long, default_value = crate::report::DIRECTORY)]
     out: PathBuf,
 }
 

@@ -10,7 +10,7 @@ pub(crate) mod worker;
 
 use std::path::PathBuf;
 
-use crate::report::Report;
+use crate::report::{Report, chart};
 use faults::FaultResults;
 use matrix::Cells;
 
@@ -24,7 +24,7 @@ pub(crate) struct Options {
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// Directory for the report
-    #[arg(long, default_value = "docs/benchmarks")]
+    #[arg(long, default_value = crate::report::DIRECTORY)]
     out: PathBuf,
 }
 
@@ -65,13 +65,11 @@ fn write(bench: &mut Bench, options: &Options) -> anyhow::Result<()> {
         ..
     } = bench;
     if !cells.is_empty() {
-        let image = "![results by number of servers](limiter.svg)\n\n";
-        report.section(
-            "Ways and servers",
-            &(image.to_owned() + &tables::ways(cells)),
-        );
+        let (path, link) = chart(&options.out, "limiter.svg");
+        let image = format!("![results by number of servers]({link})\n\n");
+        report.section("Ways and servers", &(image + &tables::ways(cells)));
         std::fs::create_dir_all(&options.out)?;
-        figure::draw(cells, &options.out.join("limiter.svg"))?;
+        figure::draw(cells, &path)?;
     }
     if !faults.is_empty() {
         report.section("Faults", &tables::faults(faults));

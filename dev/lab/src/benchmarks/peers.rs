@@ -31,7 +31,7 @@ pub(crate) struct Options {
     #[arg(long)]
     catalog: Option<PathBuf>,
     /// Directory for the report
-    #[arg(long, default_value = "docs/benchmarks")]
+    #[arg(long, default_value = crate::report::DIRECTORY)]
     out: PathBuf,
 }
 

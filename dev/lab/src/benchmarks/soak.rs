@@ -15,7 +15,7 @@ use crate::cpu;
 use crate::database::Database;
 use crate::figure::{self, Line, Panel, Scale};
 use crate::load::number;
-use crate::report::Report;
+use crate::report::{Report, chart};
 use crate::server::Binary;
 use crate::summary::median;
 
@@ -37,7 +37,7 @@ pub(crate) struct Options {
     #[arg(long, num_args = 2, value_names = ["POSTGRESQL", "SQLITE"], value_parser = clap::value_parser!(u32).range(4..))]
     highest_rates: Vec<u32>,
     /// Directory for the report and its figure.
-    #[arg(long, default_value = "docs/benchmarks")]
+    #[arg(long, default_value = crate::report::DIRECTORY)]
     out: PathBuf,
 }
 
@@ -118,13 +118,12 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     for ((shop, rate), samples) in shops.iter().zip(&runs) {
         judge(shop.database, *rate, samples, report);
     }
-    report.section(
-        "Over time",
-        "![Memory, file descriptors, p99 and file sizes during the run](soak.svg)",
-    );
+    let (path, link) = chart(&options.out, "soak.svg");
+    let image = format!("![Memory, file descriptors, p99 and file sizes during the run]({link})");
+    report.section("Over time", &image);
     report.section("What is measured", include_str!("soak/method.md"));
     report.write(&options.out, "soak")?;
-    draw(&runs, &options.out.join("soak.svg"))
+    draw(&runs, &path)
 }
 
 /// Returns at least three samples.

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use crate::load::{self, Window};
 use crate::meter::Meter;
-use crate::report::Report;
+use crate::report::{Report, chart};
 use cells::{Cells, Measured};
 
 /// Options of the stock benchmark.
@@ -27,7 +27,7 @@ pub(crate) struct Options {
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// The directory for the report.
-    #[arg(long, default_value = "docs/benchmarks")]
+    #[arg(long, default_value = crate::report::DIRECTORY)]
     out: PathBuf,
 }
 
@@ -99,10 +99,11 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
 fn write(bench: &mut Bench, options: &Options) -> anyhow::Result<()> {
     let Bench { cells, report, .. } = bench;
     if !cells.is_empty() {
-        let figure = "![throughput against clients](stock.svg)\n\n";
-        report.section("All cells", &(figure.to_owned() + &tables::text(cells)));
+        let (path, link) = chart(&options.out, "stock.svg");
+        let image = format!("![throughput against clients]({link})\n\n");
+        report.section("All cells", &(image + &tables::text(cells)));
         std::fs::create_dir_all(&options.out)?;
-        figure::draw(cells, &options.out.join("stock.svg"))?;
+        figure::draw(cells, &path)?;
     }
 
     report.write(&options.out, "stock")
