@@ -248,9 +248,6 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
 }
 
 #[cfg(test)]
-mod reference;
-
-#[cfg(test)]
 mod tests {
     use clap::{Command, CommandFactory as _};
 
@@ -260,6 +257,12 @@ mod tests {
         let help = command.get_after_help().map(ToString::to_string);
         let has_example = help.is_some_and(|help| help.contains("Example: stanchion "));
         assert!(has_example, "{} has no example", command.get_name());
+        let name = command.get_name();
+        assert!(command.get_about().is_some(), "{name} has no description");
+        for argument in command.get_arguments() {
+            let id = argument.get_id();
+            assert!(argument.get_help().is_some(), "{name} {id} has no help");
+        }
         let commands = command.get_subcommands();
         commands
             .filter(|command| !command.is_hide_set())
@@ -267,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn the_help_of_every_command_has_an_example() {
+    fn the_help_of_every_command_has_descriptions_and_an_example() {
         let cli = Cli::command();
         cli.clone().debug_assert();
         check(&cli);

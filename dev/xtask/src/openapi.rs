@@ -1,5 +1,4 @@
-//! `cargo xtask openapi`: updates docs/openapi.json and docs/http-api.md by running their snapshot tests in write mode, and then the
-//! generated files of the clients.
+//! `cargo xtask openapi`: updates docs/openapi.json by running its snapshot test in write mode, and then the generated files of the clients.
 
 use std::process::Command;
 
@@ -9,11 +8,7 @@ use crate::test::{GENERATORS, add_to};
 
 pub(crate) fn run() -> anyhow::Result<()> {
     let mut test = shell::cargo("test --locked --package stanchion --test api");
-    test.args([
-        "--",
-        "the_document_is_the_one_in_the_repository",
-        "generated_reference",
-    ]);
+    test.args(["--", "the_document_is_the_one_in_the_repository"]);
     shell::run(test.env("STANCHION_BLESS", "1"))?;
     let tools = Metadata::load()?.target_directory.join("tools");
     for need in GENERATORS {

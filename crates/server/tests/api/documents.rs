@@ -6,7 +6,7 @@ use reqwest::StatusCode;
 use serde_json::{Map, Value};
 use stanchion::modules::api;
 use stanchion_testkit::{assert_contains, assert_lacks, in_repository};
-use stanchion_web::auth::Access;
+use stanchion_web::auth::{Access, Scope};
 use stanchion_web::{MEDIA_TYPE, ProblemKind};
 
 use crate::world::{Fetch as _, World, header};
@@ -170,6 +170,7 @@ async fn the_document_contains_the_access_of_every_route() {
         }
         let (_, operation) = described.iter().find(|(known, _)| *known == name).unwrap();
         assert_eq!(operation["x-access"], route.access.to_string(), "{name}");
+        assert!(operation["summary"].is_string(), "{name} has no summary");
         let security = operation["security"].as_array().unwrap();
         match route.access {
             Access::Open => assert!(security.is_empty()),
@@ -184,23 +185,10 @@ async fn the_document_contains_the_access_of_every_route() {
 }
 
 #[test]
-fn docs_http_api_contains_the_generated_reference() {
-    let document: Value = serde_json::from_str(&api(None).openapi()).unwrap();
-    let mut rows = Vec::new();
-    for (route, operation) in operations(&document) {
-        let [scope, summary] =
-            ["x-access", "summary"].map(|field| operation[field].as_str().unwrap());
-        rows.push(format!("| `{route}` | {scope} | {summary} |\n"));
-    }
-    let file = in_repository("docs/http-api.md");
-    let page = std::fs::read_to_string(&file).unwrap();
-    let header = "| route | scope | purpose |\n|---|---|---|\n";
-    let (head, _) = page.split_once(header).unwrap();
-    let fresh = format!("{head}{header}{}", rows.concat());
-    if std::env::var_os("STANCHION_BLESS").is_some() {
-        std::fs::write(file, fresh).unwrap();
-    } else {
-        assert_eq!(page, fresh, "run cargo xtask openapi");
+fn the_handbook_explains_every_scope() {
+    let page = std::fs::read_to_string(in_repository("docs/http-api.md")).unwrap();
+    for scope in Scope::ALL {
+        assert_contains(&page, &format!("| `{}` |", scope.as_str()));
     }
 }
 
@@ -249,6 +237,7 @@ async fn the_documentation_page_loads_only_files_of_this_server() {
     }
     let setup = world.get("/docs/swagger-initializer.js").read_text().await;
     assert_contains(&setup, "/openapi.json");
+    assert_contains(&setup, "showExtensions");
 }
 
 #[tokio::test]

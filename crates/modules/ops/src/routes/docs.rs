@@ -18,6 +18,8 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self' 'u
 static CONFIG: LazyLock<Arc<Config<'static>>> = LazyLock::new(|| {
     let config = Config::from("/openapi.json")
         .validator_url("none")
+        // Swagger UI does not show the scopes of a bearer token, so readers need `x-access`.
+        .show_extensions(true)
         .try_it_out_enabled(true);
     Arc::new(config.query_config_enabled(false))
 });
