@@ -298,7 +298,7 @@ async fn switches_and_mitigations_work_without_the_log_and_are_recorded_later(sh
     let stored = stored.read(&shop.world.store, |row| row.get::<String>("entry"));
     let stored = stored.await.unwrap().concat();
     assert_contains(&stored, "stocktaking");
-    assert_lacks(&stored, "127.0.0.1");
+    assert_lacks(&stored, "address");
     assert_lacks(&stored, "credential_name");
 }
 
