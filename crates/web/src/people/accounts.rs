@@ -57,7 +57,7 @@ impl People {
         let mut ended = Vec::new();
         if person.group.is_some() {
             let Some(group) = assertion.group else {
-                self.shut_out(tx, &person, entries, browser).await?;
+                self.shut_out(tx, &person, browser).await?;
                 return Err(PeopleError::NoAccess);
             };
             if person.role != group.role.as_str() {
@@ -115,6 +115,10 @@ impl People {
         if verified_email(assertion)? != person.email {
             return Err(PeopleError::OtherEmail);
         }
+        // An account that is about to be refused must not replace the member's own.
+        if person.group.is_some() && assertion.group.is_none() {
+            return Err(PeopleError::NoAccess);
+        }
         link(tx, &mut person, &assertion.account).await?;
         rows::delete_link(tx, person.id).await?;
         Ok(person)
@@ -150,15 +154,14 @@ impl People {
         &self,
         mut tx: Tx,
         person: &Person,
-        mut entries: Vec<Entry>,
         browser: &Browser,
     ) -> Result<(), PeopleError> {
         let ended = rows::end_access(&mut tx, person.id).await?;
-        if !ended.is_empty() {
-            let entry = entry(person.as_actor(browser), Action::SessionEnded, person);
-            entries.push(entry.detail("left_group", person.group.clone()));
-        }
-        Ok(self.commit(tx, entries, &ended).await?)
+        let left = (!ended.is_empty()).then(|| {
+            entry(person.as_actor(browser), Action::SessionEnded, person)
+                .detail("left_group", person.group.clone())
+        });
+        Ok(self.commit(tx, left, &ended).await?)
     }
 }
 

@@ -293,6 +293,8 @@ async fn a_role_follows_its_group_at_each_sign_in(company: Company) {
     let reset = company.as_admin(Method::POST, &format!("{}/password-link", editor.path));
     let link = reset.fetch().created().await;
     assert_forbidden(shop.use_link(&link, PASSWORD), "follows their group").await;
+    let namesake = merged(account("max", &[]), &json!({"sub": "someone-else"}));
+    assert_forbidden(company.accept(&link, &namesake), "no access").await;
     assert_forbidden(company.accept(&link, &account("max", &[])), "no access").await;
     assert_eq!(
         company.browser(&account("max", &["editors"])).await.path,
