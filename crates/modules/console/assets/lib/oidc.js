@@ -18,7 +18,11 @@ export function providerButton(label, reauthenticate, finish) {
     const state = await openProvider(reauthenticate);
     fill(
       status,
-      h("p", { class: "muted" }, "Continue in the window that has opened."),
+      h(
+        "p",
+        { class: "muted" },
+        "Continue in the window that has opened. If the provider is down, ask your administrator for a sign-in link.",
+      ),
     );
     channel.onmessage = async ({ data }) => {
       // Any page can open the console with a response of its own.
