@@ -187,7 +187,9 @@ class Operations(Transport):
         """List the audit log (`GET /v1/audit-log`).
 
         To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry that you have stored as
-        `cursor`. You then get each entry exactly once. The cursor never expires, and also works after a restore."""
+        `cursor`. You then get each entry exactly once. The cursor never expires, and also works after a restore.
+
+        Without `catalog:write`, the entries about markets have no target and no details, and a market as `target` gets 403."""
         return cast(
             "types.AuditEntryPage",
             self._send(
@@ -2773,7 +2775,9 @@ class AsyncOperations(AsyncTransport):
         """List the audit log (`GET /v1/audit-log`).
 
         To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry that you have stored as
-        `cursor`. You then get each entry exactly once. The cursor never expires, and also works after a restore."""
+        `cursor`. You then get each entry exactly once. The cursor never expires, and also works after a restore.
+
+        Without `catalog:write`, the entries about markets have no target and no details, and a market as `target` gets 403."""
         return cast(
             "types.AuditEntryPage",
             await self._send(

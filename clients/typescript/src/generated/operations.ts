@@ -161,6 +161,8 @@ export class Operations extends Transport {
    *
    * To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry that you have stored as `cursor`.
    * You then get each entry exactly once. The cursor never expires, and also works after a restore.
+   *
+   * Without `catalog:write`, the entries about markets have no target and no details, and a market as `target` gets 403.
    */
   listAuditEntries(options?: RequestOptions & Query<"list_audit_entries">): Promise<schema.AuditEntryPage> {
     return this.send(

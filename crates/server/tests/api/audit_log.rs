@@ -172,6 +172,16 @@ async fn limits_and_markets_are_recorded_unless_nothing_changes(shop: Shop) {
     assert_eq!(entries[4]["details"], json!({"key_sha256": hash}));
     assert_eq!(entries[7]["target"], "market:ch");
     assert_eq!(entries[7]["details"], json!({"status": "public"}));
+
+    let operator = shop.world.key(&[Scope::Ops]).await;
+    let list = |query| {
+        let path = format!("/v1/audit-log?{query}");
+        shop.world.get_as(&operator, &path).fetch()
+    };
+    let hidden = list("action=market.updated").ok().await;
+    assert_eq!(hidden["items"][0]["actor"], entries[7]["actor"]);
+    assert_eq!(hidden["items"][0]["target"], Value::Null);
+    list("target=market:ch").refused(403, "forbidden").await;
 }
 
 async fn webhooks_are_recorded_without_their_secrets(shop: Shop) {

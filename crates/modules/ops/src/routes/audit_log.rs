@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use stanchion_kernel::Timestamp;
 use stanchion_web::audit::{ActionFilter, Filter, StoredEntry};
+use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{PageSize, Query, QueryParameters};
 use stanchion_web::problem::Problem;
 use utoipa::{IntoParams, ToSchema};
@@ -52,6 +53,21 @@ impl From<StoredEntry> for AuditEntry {
             details: entry.details,
         }
     }
+}
+
+impl AuditEntry {
+    /// Keeps only who has changed some market, and when. A hidden market's key can name a dealer, and its rate is their discount.
+    fn hide_market(&mut self) {
+        if is_market(self.target.as_deref()) {
+            self.target = None;
+            self.target_name = None;
+            self.details.clear();
+        }
+    }
+}
+
+fn is_market(target: Option<&str>) -> bool {
+    target.is_some_and(|target| target.starts_with("market:"))
 }
 
 /// Page of the audit log.
@@ -109,13 +125,20 @@ impl QueryParameters for AuditQuery {}
 ///
 /// To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry that you have stored as `cursor`. You
 /// then get each entry exactly once. The cursor never expires, and also works after a restore.
+///
+/// Without `catalog:write`, the entries about markets have no target and no details, and a market as `target` gets 403.
 #[utoipa::path(get, path = "/v1/audit-log", tag = "people",
     params(AuditQuery),
     responses((status = 200, description = "Page of results", body = AuditEntryPage)))]
 pub(crate) async fn list_audit_entries(
     State(ops): State<Arc<Ops>>,
+    caller: Caller,
     Query(query): Query<AuditQuery>,
 ) -> Result<Json<AuditEntryPage>, Problem> {
+    let can_read_all_markets = caller.scopes.allows(Scope::CatalogWrite);
+    if !can_read_all_markets && is_market(query.target.as_deref()) {
+        return Err(forbidden(Scope::CatalogWrite));
+    }
     let limit = query.limit.get();
     let filter = Filter {
         is_oldest_first: query.sort == AuditSort::Oldest,
@@ -130,8 +153,10 @@ pub(crate) async fn list_audit_entries(
     let has_more = entries.len() > limit as usize;
     entries.truncate(limit as usize);
     let last = entries.last().filter(|_| has_more);
-    Ok(Json(AuditEntryPage {
-        next_cursor: last.map(|entry| entry.id.to_string()),
-        items: entries.into_iter().map(AuditEntry::from).collect(),
-    }))
+    let next_cursor = last.map(|entry| entry.id.to_string());
+    let mut items: Vec<_> = entries.into_iter().map(AuditEntry::from).collect();
+    if !can_read_all_markets {
+        items.iter_mut().for_each(AuditEntry::hide_market);
+    }
+    Ok(Json(AuditEntryPage { items, next_cursor }))
 }
