@@ -16,7 +16,6 @@ import { hasInput, mayDiscard } from "./lib/forms.js";
 import { languages, loadLanguages } from "./lib/languages.js";
 import { handBack } from "./lib/oidc.js";
 import { downloaded, href, needsReload, View } from "./lib/router.js";
-import { sessionsDialog } from "./lib/sessions.js";
 import {
   button,
   empty,
@@ -372,7 +371,12 @@ function renderSidebar(view) {
         me &&
           button(
             "Password and sessions",
-            () => sessionsDialog(person() ?? me),
+            async () => {
+              const { sessionsDialog } = await downloaded(
+                import("./lib/sessions.js"),
+              );
+              return sessionsDialog(person() ?? me);
+            },
             {
               kind: "quiet",
               icon: "key",

@@ -3,7 +3,7 @@ import { caller, can } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { number, plural } from "../../lib/format.js";
 import { hasInput, mayDiscard, select } from "../../lib/forms.js";
-import { href } from "../../lib/router.js";
+import { downloaded, href } from "../../lib/router.js";
 import { loadShop, shop } from "../../lib/shop.js";
 import {
   button,
@@ -18,7 +18,6 @@ import { actionDialog } from "../activity/dialog.js";
 import { Tree } from "../categories/model.js";
 import { exportCatalog } from "./export.js";
 import { lastVisit, searchBox } from "./frame.js";
-import { importDialog } from "./import.js";
 import { actions, skippedProducts } from "./list/actions.js";
 import { Edits, moveInColumn, pasteInColumn } from "./list/edits.js";
 import { findProducts } from "./list/find.js";
@@ -320,6 +319,10 @@ export async function list(view) {
       filters,
       editor,
     );
+  async function openImport() {
+    const { importDialog } = await downloaded(import("./import.js"));
+    return importDialog(onImported);
+  }
   // An import can create categories, so the whole view is loaded again, unless that would lose input.
   const onImported = () => view.signal.aborted || hasInput() || view.reload();
   return page(
@@ -329,7 +332,7 @@ export async function list(view) {
         "Edit prices and stock in place, or select products to change them together.",
       actions: [
         button("Export", () => exportCatalog(), { icon: "download" }),
-        button("Import", () => importDialog(onImported), { icon: "upload" }),
+        button("Import", openImport, { icon: "upload" }),
         linkButton("New product", href(["catalog", "new"]), {
           kind: "primary",
           icon: "plus",
