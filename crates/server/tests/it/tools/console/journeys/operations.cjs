@@ -6,7 +6,9 @@ exports.health = async (user) => {
   await user.signIn();
   await user.sees("1 background job failed for good");
   await user.assertSmallDownload();
-  assert.equal(await user.page.getByRole("figure").count(), 0);
+  // The overview's only charts are those of the sales.
+  await user.sees("Returned", user.page.locator(".sales-charts"));
+  assert.equal(await user.page.getByRole("figure").count(), 2);
   await user.link("Health").click();
   await user.press("Start traffic");
   await user.sees("Traffic is running");
