@@ -12,9 +12,11 @@
 //! are the password, the sessions and the API keys that follow from that link.
 
 mod accounts;
+mod first_owner;
 mod model;
 mod rows;
 
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use stanchion_kernel::{Ids, Uuid};
@@ -57,6 +59,8 @@ pub struct People {
     ids: Ids,
     keys: Keys,
     methods: SignInMethods,
+    /// Hash of the link that creates the first owner, if this server has printed one.
+    first_owner_link: Arc<OnceLock<[u8; 32]>>,
 }
 
 impl People {
@@ -67,6 +71,7 @@ impl People {
             ids,
             keys,
             methods,
+            first_owner_link: Arc::default(),
         }
     }
 

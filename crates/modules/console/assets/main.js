@@ -192,16 +192,14 @@ async function show() {
   document.title = `${outlet.querySelector("h1")?.textContent} · Stanchion`;
 }
 
-const isSecretLink = () => /^#(key|token|sign-in)=/.test(location.hash);
+const isSecretLink = () => /^#(key|token|sign-in|owner)=/.test(location.hash);
 
 /** Moves the secret of a link out of the address bar and the history. */
 function takeSecretFromUrl() {
   if (!isSecretLink()) return;
-  const secrets = new URLSearchParams(location.hash.slice(1));
-  const key = secrets.get("key");
-  if (key) useKey(key);
-  const token = secrets.get("token") ?? secrets.get("sign-in");
-  link = token ? { token, signsIn: secrets.has("sign-in") } : null;
+  const [[kind, secret]] = new URLSearchParams(location.hash.slice(1));
+  if (secret && kind === "key") useKey(secret);
+  link = secret && kind !== "key" ? { kind, token: secret } : null;
   history.replaceState(null, "", "#/");
 }
 

@@ -22,6 +22,7 @@ const FILES: &[(&str, &str)] = embed![
     "lib/api.js",
     "lib/chart.js",
     "lib/dom.js",
+    "lib/first-owner.js",
     "lib/format.js",
     "lib/forms.js",
     "lib/languages.js",

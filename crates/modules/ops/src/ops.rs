@@ -30,7 +30,8 @@ pub struct Ops {
     pub incidents: Incidents,
     /// Check of credentials, with the API keys.
     pub auth: Authenticator,
-    pub(crate) people: People,
+    /// The people who can sign in.
+    pub people: People,
     pub(crate) sign_in: SignIn,
     pub(crate) host: Host,
     pub(crate) config: OpsConfig,

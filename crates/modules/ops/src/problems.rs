@@ -68,9 +68,10 @@ pub(crate) fn people_problem(error: PeopleError) -> Problem {
             Problem::new(ProblemKind::VALIDATION).errors(errors)
         }
         PeopleError::EmailTaken => Problem::invalid("/email", &detail),
-        PeopleError::NotFound | PeopleError::UnknownSession | PeopleError::InvalidLink => {
-            Problem::new(ProblemKind::NOT_FOUND)
-        }
+        PeopleError::NotFound
+        | PeopleError::UnknownSession
+        | PeopleError::InvalidLink
+        | PeopleError::InvalidFirstOwnerLink => Problem::new(ProblemKind::NOT_FOUND),
         PeopleError::LastOwner => Problem::new(OpsProblem::LAST_OWNER),
         PeopleError::MissingScope(scope) => forbidden(scope),
         PeopleError::LimitedCaller

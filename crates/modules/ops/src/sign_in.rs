@@ -190,6 +190,37 @@ impl SignIn {
         Ok(session)
     }
 
+    /// Creates the first owner with the link that this server has printed, and starts their session.
+    pub(crate) async fn as_first_owner(
+        &self,
+        token: &str,
+        name: String,
+        email: &str,
+        password: &str,
+        browser: &Browser,
+    ) -> Result<Session, Problem> {
+        self.require_passwords()?;
+        let token = Secret::decode(token)
+            .ok_or_else(|| people_problem(PeopleError::InvalidFirstOwnerLink))?;
+        let _place = enter(&self.link_queue)?;
+        // Hashing is expensive, so only a valid link may cause it.
+        self.people
+            .check_first_owner_link(&token)
+            .await
+            .map_err(people_problem)?;
+        let hash = self
+            .hasher
+            .hash_new(password, &normalize_email(email))
+            .await?;
+        let session = self
+            .people
+            .create_first_owner(&token, name, email, hash, browser)
+            .await
+            .map_err(people_problem)?;
+        tracing::info!(person = %session.person.id, client = %browser.address, "first owner created");
+        Ok(session)
+    }
+
     /// Starts a session with the provider's response.
     pub(crate) async fn with_provider(
         &self,

@@ -1,3 +1,4 @@
+use std::io::IsTerminal as _;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -5,8 +6,10 @@ use std::time::Duration;
 use clap::Args;
 use stanchion_ops::Drill;
 use stanchion_ops::telemetry::Telemetry;
+use stanchion_store::StoreError;
 use stanchion_web::auth::ApiKey;
 use stanchion_web::keys::Keys;
+use stanchion_web::people::People;
 use stanchion_web::{Drained, Draining, Host, HttpConfig, Routers};
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -90,18 +93,28 @@ async fn serve(
         } else {
             None
         };
+        let owner = if is_demo {
+            None
+        } else {
+            owner_hint(&modules.ops.people, config, &listening)
+                .await
+                .inspect_err(
+                    |error| tracing::warn!(%error, "cannot check whether there is an owner"),
+                )
+                .unwrap_or_default()
+        };
         let mut routers = modules.routers(telemetry.adopt_context())?;
         if is_demo {
             routers.public = demo::receiver::add_to(routers.public);
         }
         modules.start().await?;
-        anyhow::Ok((host, modules, routers, key))
+        anyhow::Ok((host, modules, routers, key, owner))
     };
     // No request has been accepted yet, so a signal ends the start without the delay for load balancers.
     let Some(started) = draining.token().run_until_cancelled(Box::pin(start)).await else {
         return Ok(stop_during_start(opened).await);
     };
-    let (host, modules, routers, key) = started?;
+    let (host, modules, routers, key, owner) = started?;
     host.background
         .run("watch", host.store.clone(), crate::watch::run);
     listening.follow_certificate(&host.background);
@@ -109,7 +122,12 @@ async fn serve(
         start_demo(&host, &modules, &routers, drill, key, &listening);
     }
     let key = key.map(|(key, _)| key);
-    print(greeting(&listening, session, key.as_ref()))?;
+    print(greeting(
+        &listening,
+        session,
+        key.as_ref(),
+        owner.as_deref(),
+    ))?;
     log_start(&listening, config);
     let serving = listening.serve(&modules, routers, &draining);
     let (drained, ()) = tokio::join!(serving, announce_stop(&stop, &draining));
@@ -197,8 +215,40 @@ fn base_url(listening: &Listening) -> String {
     format!("{scheme}://{}", reachable(listening.address))
 }
 
+/// Returns the way to create an owner, unless one can sign in.
+async fn owner_hint(
+    people: &People,
+    config: &Config,
+    listening: &Listening,
+) -> Result<Option<String>, StoreError> {
+    if people.has_owner().await? {
+        return Ok(None);
+    }
+    // The link opens a form in the console that asks for a password.
+    let has_form = config.console.enabled && people.methods().passwords;
+    // Any other output probably ends up in a log, whose readers must not be able to take the shop.
+    if has_form
+        && std::io::stdout().is_terminal()
+        && people.is_new_shop().await?
+        && let Some(token) = people.create_first_owner_link()
+    {
+        return Ok(Some(format!(
+            "{}/#owner={}  (creates the first owner; valid until this server stops)",
+            base_url(listening),
+            token.encode()
+        )));
+    }
+    let hint = "none yet; run `stanchion people invite EMAIL --name NAME --role owner`";
+    Ok(Some(hint.to_owned()))
+}
+
 /// Shows each listener with its real address. Only the links for a browser use the loopback address in place of an unspecified one.
-fn greeting(listening: &Listening, session: &Session, key: Option<&ApiKey>) -> String {
+fn greeting(
+    listening: &Listening,
+    session: &Session,
+    key: Option<&ApiKey>,
+    owner: Option<&str>,
+) -> String {
     let scheme = if listening.tls { "https" } else { "http" };
     let base = base_url(listening);
     let metrics = match listening.metrics_address {
@@ -212,8 +262,11 @@ fn greeting(listening: &Listening, session: &Session, key: Option<&ApiKey>) -> S
     } else {
         String::new()
     };
+    let owner = owner
+        .map(|hint| format!("\n  owner      {hint}"))
+        .unwrap_or_default();
     let mut text = format!(
-        "Stanchion {} listens on {scheme}://{}{console}\n  products   {base}/v1/products\n  docs       {base}/docs\n  \
+        "Stanchion {} listens on {scheme}://{}{console}{owner}\n  products   {base}/v1/products\n  docs       {base}/docs\n  \
          metrics    {metrics}/metrics\n  database   {}",
         env!("CARGO_PKG_VERSION"),
         listening.address,

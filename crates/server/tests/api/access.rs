@@ -11,7 +11,7 @@ use stanchion_web::keys::NewKey;
 use crate::world::{Fetch as _, Options, SOON, World, problem};
 
 /// Routes that need no credentials.
-const OPEN: [&str; 15] = [
+const OPEN: [&str; 16] = [
     "GET /",
     "GET /console/{*path}",
     "GET /docs",
@@ -21,6 +21,7 @@ const OPEN: [&str; 15] = [
     "GET /problems/{name}",
     "GET /readyz",
     "GET /v1/session/methods",
+    "POST /v1/first-owner",
     "POST /v1/oidc/session",
     "POST /v1/oidc/start",
     "POST /v1/password",

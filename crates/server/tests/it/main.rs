@@ -21,6 +21,7 @@ mod events;
 mod failover;
 mod faults;
 mod files;
+mod first_owner;
 mod guard;
 mod images;
 mod import_export;

@@ -165,6 +165,11 @@ pub enum PeopleError {
     /// The link is unknown, used, expired or withdrawn.
     #[error("this link has expired or has already been used; ask an owner for a new one")]
     InvalidLink,
+    /// This server has not printed the link, or the shop is no longer new.
+    #[error(
+        "this link ended when its server stopped, or when the shop got a person or an API key; sign in, or create an owner with `stanchion people invite`"
+    )]
+    InvalidFirstOwnerLink,
     /// The provider has confirmed someone who has no role here.
     #[error(
         "your company account has no access to this shop; open your invitation, link the account while you are signed in, or ask an owner"

@@ -194,6 +194,24 @@ pub(super) async fn lasting_owners(
     list.run_in(tx, |row| row.get("id")).await
 }
 
+/// Returns a row if an owner can sign in. Unlike in [`lasting_owners`], a group's member counts.
+pub(super) fn any_owner(methods: &SignInMethods) -> Query {
+    let sql = "SELECT 1 FROM stanchion_web.people
+        WHERE role = 'owner' AND removed_at IS NULL AND process_tag IS NULL
+            AND (($1 AND password_hash IS NOT NULL AND role_group IS NULL) OR oidc_issuer = $2)
+        LIMIT 1";
+    Query::new("person_any_owner", sql)
+        .bind(methods.passwords)
+        .bind(methods.issuer.clone())
+}
+
+/// Returns a row if there is a person or an API key, even a removed or revoked one.
+pub(super) fn any_person_or_key() -> Query {
+    let sql =
+        "SELECT 1 FROM stanchion_web.people UNION ALL SELECT 1 FROM stanchion_web.keys LIMIT 1";
+    Query::new("person_or_key", sql)
+}
+
 /// Whether this is the id of a session or an API key that no one has ended.
 pub(super) async fn is_unrevoked(tx: &mut Tx, id: Uuid) -> Result<bool, StoreError> {
     let sql = "SELECT 1 FROM stanchion_web.sessions WHERE id = $1

@@ -92,6 +92,8 @@ const TOOLS: &[Need] = &[
     PythonModule("httpx", "httpx==0.*"),
     PythonModule("starlette", "starlette==1.*"),
     PythonModule("standardwebhooks", "standardwebhooks==1.*"),
+    // A pseudo-terminal for the server.
+    Debian("script", "bsdutils"),
     // A shared cache in front of the server.
     Debian("nginx", "nginx-light"),
     // A browser for the console and the example storefront. This package of Playwright downloads no browser of its own.

@@ -14,6 +14,7 @@ import {
 import { fill, h } from "./dom.js";
 import { field, form, formDialog, input, submitButton } from "./forms.js";
 import { providerButton } from "./oidc.js";
+import { downloaded } from "./router.js";
 import { button, card, empty, page, toast } from "./ui.js";
 
 const INVITE_OWNER = "stanchion people invite EMAIL --name NAME --role owner";
@@ -30,7 +31,7 @@ const accountField = (email) =>
     input("email", { readonly: true, autocomplete: "username", value: email }),
   );
 
-const newPasswordFields = () => [
+export const newPasswordFields = () => [
   field(
     "New password",
     passwordInput("new_password", "new-password"),
@@ -40,7 +41,7 @@ const newPasswordFields = () => [
 ];
 
 /** @param {Values} values */
-function newPasswordIn({ new_password, repeated }) {
+export function newPasswordIn({ new_password, repeated }) {
   if (new_password === repeated) return new_password;
   throw new Problem(422, {
     errors: [{ pointer: "/repeated", message: "The two passwords differ." }],
@@ -48,7 +49,7 @@ function newPasswordIn({ new_password, repeated }) {
 }
 
 /** Sends credentials, unless they would travel unencrypted. @param {() => Promise<Schemas["Session"]>} request */
-async function startSession(request) {
+export async function startSession(request) {
   if (!isSecureContext)
     throw new Problem(0, {
       detail:
@@ -202,10 +203,14 @@ export function changePassword({ email, role, oidc_account }) {
   );
 }
 
-/** @typedef {{ token: string, signsIn: boolean }} Link An invitation, a reset link, or a sign-in link from the command line. */
+/** @typedef {{ kind: string, token: string }} Link Its kind is `token` for an invitation or a reset, `sign-in`, or `owner` for the first owner. */
 
 /** Creates the page of a link. @param {Link} link @param {() => unknown} done */
-export async function linkPage({ token, signsIn }, done) {
+export async function linkPage({ kind, token }, done) {
+  if (kind === "owner") {
+    const { firstOwnerPage } = await downloaded(import("./first-owner.js"));
+    return firstOwnerPage(token, done);
+  }
   // An address in the link itself could be forged.
   const [account, methods] = await Promise.all([
     unlessMissing(
@@ -222,7 +227,7 @@ export async function linkPage({ token, signsIn }, done) {
         text: "Sign in if you have done so before, or ask an owner for a new link.",
       }),
     );
-  if (signsIn) return signInLinkPage(token, account.email, done);
+  if (kind === "sign-in") return signInLinkPage(token, account.email, done);
   /** @param {import("./oidc.js").Callback} response */
   async function linkAccount(response) {
     const body = { ...response, token };

@@ -205,6 +205,7 @@ function columns(filters) {
 function describe(action, details) {
   // Unlike a reset, this link leaves the person's password and sessions alone.
   if (details.signs_in) return "Created a sign-in link";
+  if (details.first_owner) return "Became the first owner";
   return ACTIONS[action] ?? action;
 }
 

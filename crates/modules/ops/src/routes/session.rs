@@ -47,6 +47,23 @@ pub(crate) struct PasswordInput {
     new_password: String,
 }
 
+/// The first owner, and the link that allows creating them.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FirstOwnerInput {
+    /// The link's token.
+    token: String,
+    /// Name, without control characters.
+    #[schema(min_length = 1, max_length = 100, example = "Ada Moreno")]
+    name: String,
+    /// Email address with which the owner signs in.
+    #[schema(max_length = 254, example = "ada@shop.example")]
+    email: String,
+    /// The owner's password.
+    #[schema(min_length = 15, max_length = 128)]
+    new_password: String,
+}
+
 /// An invitation, a reset link or a sign-in link.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -173,6 +190,37 @@ pub(crate) async fn use_sign_in_link(
     let session = ops
         .sign_in
         .with_link(&input.0.token, None, &browser, &caller)
+        .await?;
+    Ok(respond(&ops, &headers, session))
+}
+
+/// Create the first owner
+///
+/// This needs the link that `stanchion serve` prints to a terminal while the database has no people and no API keys, and starts a session.
+/// Only the process that has printed the link accepts it. Once there is a person or an API key, every link gets 404.
+#[utoipa::path(post, path = "/v1/first-owner", tag = "people", request_body = FirstOwnerInput, responses(
+    (status = 201, description = "The session", body = SessionView),
+    ContentProblems,
+    NotFoundProblems,
+    SignInProblems,
+))]
+pub(crate) async fn create_first_owner(
+    State(ops): State<Arc<Ops>>,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Small<FirstOwnerInput>,
+) -> Result<Response, Problem> {
+    require_same_origin(&headers)?;
+    let FirstOwnerInput {
+        token,
+        name,
+        email,
+        new_password,
+    } = input.0;
+    let browser = browser_of(&caller, &headers);
+    let session = ops
+        .sign_in
+        .as_first_owner(&token, name, &email, &new_password, &browser)
         .await?;
     Ok(respond(&ops, &headers, session))
 }

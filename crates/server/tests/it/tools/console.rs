@@ -12,8 +12,10 @@ use stanchion_testkit::{Process, Running, SqliteFile, TempDir, free_port, in_rep
 
 use super::{backdate_variants, run};
 use crate::events::shop::{SECRET, Webhook};
+use crate::first_owner::{in_a_terminal, link_of};
 use crate::process::{Arguments as _, stanchion, succeed};
 use crate::server::{Server, serve};
+use crate::site::Site;
 
 /// Timeout for a whole journey. Each of its steps has a shorter one, whose error names the step.
 const JOURNEY: Duration = Duration::from_mins(9);
@@ -141,6 +143,16 @@ async fn with_a_provider(journey: &str, passwords: bool) {
         .await;
 }
 
+/// Runs a journey on a database without people or API keys, with the link that the server has printed to its terminal.
+async fn on_new_shop(journey: &str) {
+    let site = Site::new();
+    let server = Server::start(in_a_terminal(&site)).await;
+    let link = link_of(&server);
+    Visit::with_variables(journey, server, &[("OWNER_LINK", &link)])
+        .finish()
+        .await;
+}
+
 async fn on_demo(journey: &str) {
     let directory = TempDir::new().expect("a directory");
     let process = serve(directory.path())
@@ -223,6 +235,7 @@ journeys! {
     a_failing_webhook_is_explained_and_repaired: on_empty_server("webhooks"),
     a_mitigation_that_blocks_everything_is_explained_and_ended: on_empty_server("lockout"),
     an_incident_with_markup_is_mitigated_after_a_dry_run: on_empty_server("incidents"),
+    the_printed_link_creates_the_first_owner_once: on_new_shop("firstOwner"),
     an_invited_editor_changes_products_but_not_stock: on_empty_server("editor"),
     warehouse_staff_receive_a_draft_by_its_sku: on_empty_server("warehouse"),
     the_api_key_of_a_removed_owner_is_listed_and_revoked: on_empty_server("removal"),

@@ -41,6 +41,31 @@ const post = (page, url, body) =>
     [url, JSON.stringify(body)],
   );
 
+exports.firstOwner = async (user) => {
+  const { page } = user;
+  async function create(name, email) {
+    await page.goto(process.env.OWNER_LINK);
+    await user.sees("Create your account");
+    assert.doesNotMatch(page.url(), /owner=/);
+    await user.audit();
+    await user.fill({
+      Name: name,
+      Email: email,
+      "New password": PASSWORD,
+      "Repeat the new password": PASSWORD,
+    });
+    await user.press("Create and sign in");
+  }
+  await create("Olga", "olga@shop.example");
+  await user.sees("Olga", page.locator(".caller"));
+  await user.link("Audit log").click();
+  await user.sees("Became the first owner");
+  await signOut(user);
+
+  await create("Eve", "eve@shop.example");
+  await user.sees("link ended when its server stopped");
+};
+
 exports.editor = async (user) => {
   const { page } = user;
   const mug = await user.api("POST", "/v1/products", {
