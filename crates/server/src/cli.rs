@@ -16,7 +16,7 @@ use crate::commands::health::Target;
 use crate::commands::signals::until_signal;
 use crate::commands::{self, Session};
 use crate::config::{Config, Draft};
-use crate::permissions;
+use crate::{demo, permissions};
 
 /// Timeout for blocked threads at the end of the process.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -233,8 +233,11 @@ fn load(path: Option<&std::path::Path>, command: &Command) -> anyhow::Result<Con
         draft = draft.flag("--listen", "server.listen", address);
     }
     let mut config = draft.finish()?;
-    if let Command::Serve(_) = command {
+    if let Command::Serve(arguments) = command {
         config.fit_timeouts();
+        if arguments.demo {
+            demo::receiver::allow_own_machine(&mut config);
+        }
     }
     Ok(config)
 }

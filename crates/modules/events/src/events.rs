@@ -84,7 +84,6 @@ impl Plan {
             webhooks: Vec::new(),
             rules: Rules {
                 policy: AddressPolicy::new(allowed, "events.allowed_networks"),
-                own_receivers: Vec::new(),
                 console: config
                     .console
                     .map(|url| url.trim_end_matches('/').to_owned()),
@@ -101,11 +100,6 @@ impl Plan {
             plan.webhooks.push(Arc::new(webhook));
         }
         Ok(plan)
-    }
-
-    /// Lets webhooks of the API call exactly this URL, although its address is not public. It is for a receiver of a demo server.
-    pub fn allow_own_receiver(&mut self, url: String) {
-        self.rules.own_receivers.push(url);
     }
 
     /// Connects to every broker and webhook, without taking a message or sending an event. Returns the section of each with the result.

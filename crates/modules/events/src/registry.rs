@@ -35,17 +35,8 @@ const UNREADABLE: &str = "cannot decrypt the URL and the secret, usually because
 #[derive(Clone)]
 pub(crate) struct Rules {
     pub(crate) policy: AddressPolicy,
-    /// URLs of the receivers of a demo server.
-    pub(crate) own_receivers: Vec<String>,
     /// URL of the console, without a final slash.
     pub(crate) console: Option<String>,
-}
-
-impl Rules {
-    fn policy_for(&self, url: &str) -> Option<&AddressPolicy> {
-        let is_own = self.own_receivers.iter().any(|own| own == url);
-        (!is_own).then_some(&self.policy)
-    }
 }
 
 /// The names from the API that have a label of their own in the metrics.
@@ -195,7 +186,7 @@ impl Registry {
             },
             window: definition.window.max(1),
             drop_unroutable: false,
-            policy: self.rules.policy_for(&url).cloned(),
+            policy: Some(self.rules.policy.clone()),
             created_by: Some(definition.created_by),
             updated_by: definition.updated_by,
             url_set_by: definition.url_set_by,

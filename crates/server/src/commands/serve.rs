@@ -32,9 +32,9 @@ const REVOKE_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion serve --demo")]
 pub(crate) struct Arguments {
-    /// Create demo products in an empty catalog, print an admin key for this run and allow drills
+    /// Create demo products in an empty catalog, print an admin key for this run, and allow drills and webhooks to this machine
     #[arg(long)]
-    demo: bool,
+    pub(crate) demo: bool,
     /// Address of the API; port 0 picks a free port
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub(crate) listen: Option<String>,
@@ -75,9 +75,6 @@ async fn serve(
     startup.draining = draining.clone();
     startup.drill = is_demo.then(|| drill.clone());
     let listening = Listening::bind(config, &draining).await?;
-    if is_demo {
-        demo::receiver::allow(&mut startup.events, &base_url(&listening));
-    }
     let mut opened = None;
     let start = async {
         check::warn_without_sandbox().await;

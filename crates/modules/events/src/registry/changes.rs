@@ -161,11 +161,9 @@ impl Registry {
             ));
         }
         let endpoint = Endpoint::parse(url).map_err(|error| error.to_string())?;
-        if let Some(policy) = self.rules.policy_for(url) {
-            endpoint
-                .check_address(policy)
-                .map_err(|error| error.to_string())?;
-        }
+        endpoint
+            .check_address(&self.rules.policy)
+            .map_err(|error| error.to_string())?;
         Ok(endpoint.to_string())
     }
 

@@ -14,7 +14,7 @@ use stanchion_testkit::{Clock, TempDir, assert_contains, assert_lacks, eventuall
 use super::shop::{Request, Shop, Webhook};
 use super::webhooks::on_both;
 use crate::process::{DEADLINE, finish, new_key, succeed};
-use crate::server::{Fetch as _, Server, id_of, product};
+use crate::server::{Fetch as _, Server, id_of, product, serve};
 
 pub(super) const ALLOWED: &str = "events.allowed_networks = ['127.0.0.1/32']\n";
 const ERP: &str = "/v1/webhooks/erp";
@@ -320,12 +320,24 @@ async fn only_public_and_allowed_addresses_are_called() {
 }
 
 #[tokio::test]
-async fn a_demo_allows_only_its_own_receiver() {
+async fn only_a_demo_allows_webhooks_to_loopback() {
+    let hook = Webhook::start().await;
     let directory = TempDir::new().unwrap();
     let demo = Server::demo(directory.path()).await;
-    let url = |path| input(&format!("{}{path}", demo.base), "job.dead");
-    assert_eq!(demo.call(Method::PUT, ERP, &url("/metrics")).await.0, 422);
-    demo.put(ERP, url("/demo/webhook")).await;
+    for url in [&hook.url, &hook.url.replace("127.0.0.1", "localhost")] {
+        demo.put(ERP, input(url, "job.dead")).await;
+        assert_eq!(action(&demo, "test", Value::Null).await["status"], 204);
+    }
+    let private = input("http://10.0.0.1/", "job.dead");
+    assert_eq!(demo.call(Method::PUT, ERP, &private).await.0, 422);
+    let images = format!("/v1/products/{}/images", demo.product("A").await);
+    let download = json!({"url": hook.url});
+    let (status, problem) = demo.call(Method::POST, &images, &download).await;
+    assert_eq!(status, 422);
+    assert_contains(&problem.to_string(), "not public");
+
+    let own = format!("{}/demo/webhook", demo.base);
+    demo.put(ERP, input(&own, "job.dead")).await;
     assert_eq!(
         action(&demo, "test", Value::Null).await["response"],
         "received"
@@ -339,6 +351,16 @@ async fn a_demo_allows_only_its_own_receiver() {
     let (status, problem) = demo.call(Method::PUT, "/v1/webhooks/new", &types).await;
     assert_eq!(status, 422);
     assert_eq!(problem["errors"][0]["pointer"], "/url");
+
+    // The permission belongs to the flag, and not to the database or to the webhooks that a demo has stored.
+    let loopback = input(&hook.url, "job.dead");
+    demo.put(ERP, loopback.clone()).await;
+    demo.stop().await;
+    let plain = Server::with_key(serve(directory.path())).await;
+    assert_eq!(plain.call(Method::PUT, ERP, &loopback).await.0, 422);
+    let attempt = action(&plain, "test", Value::Null).await;
+    assert_contains(&attempt["error"].to_string(), "events.allowed_networks");
+    assert_eq!(hook.requests().len(), 2);
 }
 
 #[tokio::test]
