@@ -1,11 +1,13 @@
 import type { Metadata } from "next";
 import Form from "next/form";
 import { Link } from "@/components/link";
+import { Menu } from "@/components/menu";
+import { SearchBox } from "@/components/search-box";
 import { CountrySwitch, LanguageSwitch } from "@/components/switches";
 import { readCart } from "@/lib/cart";
-import { getDisplayLocale, getMenu } from "@/lib/catalog";
+import { getDisplayLocale } from "@/lib/catalog";
 import { localPath } from "@/lib/edition";
-import { categoryPath, MENU_SIZE, SHOP_NAME } from "@/lib/shop";
+import { SHOP_NAME } from "@/lib/shop";
 import { shopUrl } from "@/lib/stanchion";
 import "./base.css";
 import "./pages.css";
@@ -19,8 +21,6 @@ export const metadata: Metadata = {
 export default async function Layout({ children }: LayoutProps<"/">) {
   const { lines } = await readCart();
   const count = lines.reduce((sum, line) => sum + line.quantity, 0);
-  // The error page needs this layout, so it must render even if Stanchion is down.
-  const menu = await getMenu().catch(console.error);
   return (
     <html lang={await getDisplayLocale()}>
       <body>
@@ -32,21 +32,15 @@ export default async function Layout({ children }: LayoutProps<"/">) {
             <img src="/icon.svg" alt="" width={30} height={30} />
             {SHOP_NAME}
           </Link>
-          <nav aria-label="Categories">
-            {menu?.slice(0, MENU_SIZE).map((category) => (
-              <Link key={category.key} href={categoryPath(category.slug)}>
-                {category.name}
-              </Link>
-            ))}
-          </nav>
           <Form action={await localPath("/search")} role="search">
-            <input type="search" name="q" placeholder="Search products" aria-label="Search products" maxLength={100} />
+            <SearchBox />
           </Form>
           <CountrySwitch />
           <LanguageSwitch />
           <Link className="cart-link" href="/cart">
             Cart <span>{count}</span>
           </Link>
+          <Menu />
         </header>
         <main id="main">{children}</main>
         <footer className="row">

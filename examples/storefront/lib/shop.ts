@@ -8,7 +8,7 @@ export const HOME_NAME = "International";
 export const TIME_ZONE = "UTC";
 /** The category whose products open the home page. */
 export const FEATURED_CATEGORY = "sale";
-/** The most categories that the header shows. Choose them with their `position` and `in_menu`. */
+/** The number of categories that the header shows before "More". Choose them with their `position` and `in_menu`. */
 export const MENU_SIZE = 12;
 /** The options and attributes that are offered as filters. One that no product has is not shown, and a numeric one also gets a range. */
 export const FACETS = ["color", "material", "size", "width", "lumens"];

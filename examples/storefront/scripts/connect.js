@@ -5,9 +5,17 @@ import { NotFoundError, Stanchion } from "stanchion-client";
 
 const NAME = "example-storefront";
 
-/** Gives the shop an API key and a webhook, in place of those from an earlier run, and writes its settings to `file`. */
-export async function connect({ apiUrl, adminKey, shopUrl, file = ".env.local" }) {
-  const admin = new Stanchion(apiUrl, { apiKey: adminKey });
+/**
+ * Gives the shop an API key and a webhook, in place of those from an earlier run, and writes its settings to `file`.
+ * `access` comes from `access.js`.
+ */
+export async function connect({ apiUrl, access, shopUrl, file = ".env.local" }) {
+  const asAdmin = (use) => access.withAdminKey((apiKey) => use(new Stanchion(apiUrl, { apiKey })));
+  await asAdmin((admin) => replaceCredentials(admin, { apiUrl, access, shopUrl, file }));
+  return { resumeWebhook: () => asAdmin((admin) => admin.resumeWebhook(NAME)) };
+}
+
+async function replaceCredentials(admin, { apiUrl, access, shopUrl, file }) {
   const previous = existsSync(file) ? parseEnv(readFileSync(file, "utf8")) : {};
 
   const webhook = await admin.putWebhook(NAME, {
@@ -17,7 +25,7 @@ export async function connect({ apiUrl, adminKey, shopUrl, file = ".env.local" }
   // Only a new webhook comes with its secret.
   const { secret } = webhook.secret ? webhook : await admin.rotateWebhookSecret(NAME, { overlap_seconds: 0 });
   // Without `catalog:write`, the shop cannot see drafts or costs, so it cannot leak them.
-  const { id, key } = await admin.createKey({ name: NAME, scopes: ["catalog:read", "stock:read", "stock:write"] });
+  const { id, key } = await access.createKey(admin, { name: NAME, scopes: ["catalog:read", "stock:read", "stock:write"] });
 
   const settings = {
     STANCHION_URL: apiUrl,
@@ -36,5 +44,4 @@ export async function connect({ apiUrl, adminKey, shopUrl, file = ".env.local" }
     // The earlier run may have used another database.
     if (!(error instanceof NotFoundError)) throw error;
   }
-  return { resumeWebhook: () => admin.resumeWebhook(NAME) };
 }

@@ -1,7 +1,8 @@
 // Copies `examples/storefront` into the working directory, starts it as its README says, and shops in it.
-// It needs the variables STANCHION_URL and STANCHION_ADMIN_KEY of an empty server, and a free PORT.
+// It needs the STANCHION_URL and an ADMIN_KEY of an empty server in this directory, its STANCHION_BINARY, and a free PORT and DEMO_PORT.
 const assert = require("node:assert/strict");
-const { execSync, spawn } = require("node:child_process");
+const { execSync, spawn, spawnSync } = require("node:child_process");
+const { once } = require("node:events");
 const fs = require("node:fs");
 const { createRequire } = require("node:module");
 const path = require("node:path");
@@ -10,31 +11,68 @@ const { parseEnv } = require("node:util");
 const axe = require("axe-core");
 const { chromium } = require("playwright-core");
 
-const { STANCHION_URL: apiUrl, STANCHION_ADMIN_KEY: adminKey, PORT } = process.env;
+const { STANCHION_URL: apiUrl, ADMIN_KEY: adminKey, STANCHION_BINARY, PORT, DEMO_PORT } = process.env;
 const shopUrl = `http://127.0.0.1:${PORT}`;
 const REPOSITORY = path.join(__dirname, "../../../../..");
 const COPY = path.resolve("examples/storefront");
 // Both are shorter than the lifetime of the shop's cache, so only a webhook can refresh a page in time.
 const DEADLINE_MS = 60_000;
 const TOTAL_MS = 570_000;
+const SCRIPT = `${COPY}/scripts/demo.js`;
+const SHOP_SCOPES = ["catalog:read", "stock:read", "stock:write"];
 const HOSTILE = `</script><script>window.injected=1</script>`;
 
 const readSettings = () => parseEnv(fs.readFileSync(`${COPY}/.env.local`, "utf8"));
 const readExample = (name) => fs.readFileSync(`${REPOSITORY}/docs/examples/tutorial/${name}`);
 const installed = createRequire(`${COPY}/package.json`);
 const pageErrors = [];
-let admin, etagOf, settings, browser, paidOrderUrl;
+let admin, etagOf, settings, browser, paidOrderUrl, shop;
 
-async function startShop() {
+// Starts a server, and waits until its output matches `ready`.
+async function start(program, args, ready, { cwd, env } = {}) {
+  env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", NODE_PATH: "", ...env };
+  // It gets its own process group, so that npm and the build end with it.
+  const child = spawn(program, args, { cwd, env, detached: true, stdio: ["ignore", "pipe", "inherit"] });
+  const kill = () => child.exitCode === null && child.signalCode === null && process.kill(-child.pid, "SIGKILL");
+  const fail = () => assert.fail(`${args.join(" ")} has ended`);
+  process.on("exit", kill);
+  child.on("exit", fail);
+  child.stdout.pipe(process.stdout);
+  let output = "";
+  await new Promise((resolve) => child.stdout.on("data", (text) => ready.test((output += text)) && resolve()));
+  async function stop(signal) {
+    child.off("exit", fail);
+    process.kill(-child.pid, signal);
+    await once(child, "close");
+  }
+  return { output, stop };
+}
+
+function copyShop() {
   const files = execSync("git ls-files examples/storefront clients/typescript", { cwd: REPOSITORY, encoding: "utf8" });
   for (const file of files.trim().split("\n")) fs.cpSync(path.join(REPOSITORY, file), file);
-  const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", NODE_PATH: "" };
-  // The shop gets its own process group, so that npm and the build end with it.
-  const shop = spawn("node", ["examples/storefront/scripts/demo.js"], { env, detached: true, stdio: ["ignore", "pipe", "inherit"] });
-  process.on("exit", () => shop.exitCode === null && process.kill(-shop.pid, "SIGKILL"));
-  shop.on("exit", () => assert.fail("the shop has ended"));
-  shop.stdout.pipe(process.stdout);
-  await new Promise((resolve) => shop.stdout.on("data", (text) => text.includes("The shop is open") && resolve()));
+}
+
+// Returns the name and the scopes of each API key that is not revoked.
+function validKeys(cwd) {
+  const lines = spawnSync(STANCHION_BINARY, ["key", "list", "--json"], { cwd, encoding: "utf8" }).stdout.split("\n");
+  const keys = lines.filter(Boolean).map((line) => JSON.parse(line));
+  return keys.filter((key) => !key.revoked_at).map(({ name, scopes }) => [name, scopes.toSorted()]);
+}
+
+function refuseWrongSetups() {
+  const cwd = "elsewhere";
+  function complaint(env) {
+    const { status, stderr } = spawnSync("node", [SCRIPT], { cwd, env: { ...process.env, ...env }, encoding: "utf8" });
+    assert.equal(status, 1, stderr);
+    return stderr;
+  }
+  fs.mkdirSync(cwd);
+  assert.match(complaint({ STANCHION_BINARY: "./missing" }), /Set STANCHION_BINARY/);
+  assert.match(complaint(), /failed in .*elsewhere.*where you started Stanchion/s);
+  assert.equal(spawnSync(STANCHION_BINARY, ["migrate"], { cwd }).status, 0);
+  assert.match(complaint(), /does not use the database/);
+  assert.deepEqual(validKeys(cwd), []);
 }
 
 // Repeats a check until it no longer throws.
@@ -156,6 +194,14 @@ async function browse(shopper) {
   await shopper.page.getByRole("searchbox").fill("harbr");
   await shopper.page.keyboard.press("Enter");
   await shopper.sees(".toolbar p", "1 product, with “harbor” instead of “harbr”");
+  const searchBoxHas = (text) => eventually(async () => assert.equal(await shopper.page.getByRole("searchbox").inputValue(), text));
+  await searchBoxHas("harbr");
+  await shopper.page.reload();
+  await searchBoxHas("harbr");
+  await shopper.follow("Textiles");
+  await searchBoxHas("");
+  await shopper.page.goBack();
+  await searchBoxHas("harbr");
   await shopper.follow("Harbor mug");
   await shopper.follow("Large");
   await shopper.sees(".offer .price, .availability", "€18.00", "In stock");
@@ -480,13 +526,43 @@ async function crawlLanguages() {
   await eventually(async () => assert.equal((await fetch(`${shopUrl}/jp/de-ch/products/harbor-mug`)).status, 404));
 }
 
+async function showEveryCategory() {
+  const shopper = await Shopper.arrive();
+  const names = Array.from({ length: 14 }, (_, index) => `Department ${index + 10}`);
+  names[0] += " for everything that belongs in a large garden or on a small balcony";
+  for (const [index, name] of names.entries()) {
+    await admin.createProduct({ sku: `ITEM-${index}`, name, categories: [name], status: "active", regular_price: 100, currency: "EUR" });
+  }
+  await eventsDelivered();
+  await eventually(async () => {
+    await shopper.page.goto("/jp/de/search");
+    assert.equal(await shopper.page.locator("header nav [href*=department]").count(), names.length);
+  });
+  await shopper.page.locator("header nav summary").click();
+  assert.equal(await shopper.page.locator("header .switch").count(), 2);
+  // A control is cut off if something else is at one of its ends.
+  const findCutOff = (controls) =>
+    controls.flatMap((control) => {
+      const { left, right, top, height } = control.getBoundingClientRect();
+      const isWhole = [left + 2, right - 2].every((x) => control.contains(document.elementFromPoint(x, top + height / 2)));
+      return isWhole ? [] : [control.outerHTML];
+    });
+  for (const width of [320, 600, 801, 1024, 1360, 1920]) {
+    await shopper.page.setViewportSize({ width, height: 1200 });
+    const controls = shopper.page.locator("header :is(nav a, summary, input, .logo, .cart-link)");
+    assert.deepEqual(await controls.evaluateAll(findCutOff), [], `${width} px`);
+  }
+  await shopper.audit();
+}
+
 // Connecting again revokes the running shop's API key. From then on, a page loads only for as long as its data is cached.
 async function connectAgain() {
   const status = async () => (await fetch(`${shopUrl}/products/harbor-mug`)).status;
   await eventsDelivered();
   assert.equal(await status(), 200);
   const { connect } = await import(`${COPY}/scripts/connect.js`);
-  await connect({ apiUrl, adminKey, shopUrl, file: `${COPY}/.env.local` });
+  const { accessWithKey } = await import(`${COPY}/scripts/access.js`);
+  await connect({ apiUrl, access: accessWithKey(adminKey), shopUrl, file: `${COPY}/.env.local` });
   const renewed = readSettings();
   const useKey = async (key) => (await fetch(`${apiUrl}/v1/stock`, { headers: { authorization: `Bearer ${key}` } })).status;
   await eventually(async () => assert.deepEqual([await useKey(settings.SHOP_API_KEY), await useKey(renewed.SHOP_API_KEY)], [401, 200]));
@@ -499,10 +575,53 @@ async function connectAgain() {
   await eventually(async () => assert.equal(await status(), 500));
 }
 
+// Moves the shop to a real demo. It keeps its build, because a second one would take minutes.
+async function surviveRestartOfDemo(shopper) {
+  const cwd = path.resolve("demo");
+  const demoUrl = `http://127.0.0.1:${DEMO_PORT}`;
+  async function startDemo() {
+    const KEY = /admin key +(\S+) /;
+    const args = ["serve", "--demo", "--listen", `127.0.0.1:${DEMO_PORT}`];
+    const { output, stop } = await start(STANCHION_BINARY, args, KEY, { cwd, env: { STANCHION_SERVER__SHUTDOWN_DELAY_MS: "0" } });
+    const { Stanchion } = installed("stanchion-client");
+    return { stop, admin: new Stanchion(demoUrl, { apiKey: output.match(KEY)[1] }) };
+  }
+  await shop.stop("SIGKILL");
+  fs.mkdirSync(cwd);
+  const first = await startDemo();
+  const { connect } = await import(`${COPY}/scripts/connect.js`);
+  const { accessWithCommandLine } = await import(`${COPY}/scripts/access.js`);
+  const access = accessWithCommandLine(demoUrl, cwd);
+  const { resumeWebhook } = await connect({ apiUrl: demoUrl, access, shopUrl, file: `${COPY}/.env.local` });
+  const next = ["node_modules/next/dist/bin/next", "start", "--hostname", "127.0.0.1", "--port", PORT];
+  shop = await start("node", next, /Ready/, { cwd: COPY, env: { STANCHION_URL: demoUrl } });
+  await resumeWebhook();
+  const lamp = { sku: "LAMP", name: "Restart lamp", status: "active", regular_price: 4900, currency: "EUR", categories: ["Lighting"] };
+  const { slug } = await first.admin.createProduct(lamp);
+  await shopper.finds(`/products/${slug}`, ".availability", "Sold out");
+
+  await first.stop("SIGINT");
+  const second = await startDemo();
+  const shopKeys = validKeys(cwd).filter(([name]) => name.startsWith("example-storefront"));
+  assert.deepEqual(shopKeys, [["example-storefront", SHOP_SCOPES]]);
+  await assert.rejects(first.admin.getCurrentKey(), { status: 401 });
+  // The page is cached, so it needs the webhook, and the checkout needs the shop's API key.
+  await second.admin.adjustStock(lamp.sku, { delta: 1 });
+  const buyer = await Shopper.arrive();
+  await buyer.add(slug);
+  await buyer.press("Check out");
+  await buyer.press("Pay now");
+  await buyer.sees("h1", "Thank you for your order");
+}
+
 async function main() {
   setTimeout(() => assert.fail("the test has run out of time"), TOTAL_MS);
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
-  await startShop();
+  copyShop();
+  refuseWrongSetups();
+  const keysBefore = validKeys();
+  shop = await start("node", [SCRIPT], /The shop is open/);
+  assert.deepEqual(validKeys(), [["example-storefront", SHOP_SCOPES], ...keysBefore]);
   const client = installed("stanchion-client");
   admin = new client.Stanchion(apiUrl, { apiKey: adminKey });
   etagOf = client.etagOf;
@@ -528,7 +647,9 @@ async function main() {
     shopAbroad,
     shopInGerman,
     crawlLanguages,
+    showEveryCategory,
     connectAgain,
+    surviveRestartOfDemo,
   ];
   for (const step of steps) {
     console.log(`${Math.round(process.uptime())} s: ${step.name}`);

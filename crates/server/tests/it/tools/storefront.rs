@@ -1,6 +1,6 @@
 //! The Next.js shop in `examples/storefront`, in a browser.
 
-use stanchion_testkit::{Process, TempDir, free_port, in_repository};
+use stanchion_testkit::{GENEROUS_TIMEOUTS, Process, TempDir, free_port, in_repository};
 
 use super::backdate_variants;
 use crate::process::{DEADLINE, new_key, stanchion};
@@ -24,9 +24,13 @@ async fn the_storefront_follows_the_catalog_and_sells_the_last_unit_once() {
         // npm needs the machine's settings for its registry, proxy and certificates.
         .envs(std::env::vars_os())
         .env("NODE_PATH", packages)
+        .envs(GENEROUS_TIMEOUTS)
+        .env("STANCHION_BINARY", env!("CARGO_BIN_EXE_stanchion"))
+        .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
         .env("STANCHION_URL", &server.base)
-        .env("STANCHION_ADMIN_KEY", key)
+        .env("ADMIN_KEY", key)
         .env("PORT", free_port().to_string())
+        .env("DEMO_PORT", free_port().to_string())
         .start();
     browser
         .wait_for_line("backdate the variants", 3 * DEADLINE)

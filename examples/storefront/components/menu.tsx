@@ -1,0 +1,25 @@
+import { getMenu } from "@/lib/catalog";
+import { categoryPath, MENU_SIZE } from "@/lib/shop";
+import { Link } from "./link";
+
+export async function Menu() {
+  // The error page needs the header, so it must render even if Stanchion is down.
+  const categories = (await getMenu().catch(console.error)) ?? [];
+  if (categories.length === 0) return null;
+  const links = categories.map((category) => (
+    <Link key={category.key} href={categoryPath(category.slug)}>
+      {category.name}
+    </Link>
+  ));
+  return (
+    <nav aria-label="Categories">
+      {links.slice(0, MENU_SIZE)}
+      {links.length > MENU_SIZE && (
+        <details>
+          <summary>More</summary>
+          <div>{links.slice(MENU_SIZE)}</div>
+        </details>
+      )}
+    </nav>
+  );
+}
