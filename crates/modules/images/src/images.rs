@@ -44,6 +44,7 @@ use memory::MemoryBudget;
 
 pub use lists::{ImageLists, NewList, is_same_file, source_of};
 pub use render::{QUEUE, RenderArgs, RenderImage};
+pub use rendered::{Rendered, TrustedImage};
 pub use restore::restore_images;
 pub use settings::ImageSettings;
 pub use upload::Upload;

@@ -7,6 +7,6 @@ mod routes;
 mod tasks;
 
 pub use images::{
-    ImageLists, ImageSettings, Images, NewList, QUEUE, RenderArgs, RenderImage, Upload,
-    is_same_file, job_kinds, restore_images, sandbox, source_of,
+    ImageLists, ImageSettings, Images, NewList, QUEUE, RenderArgs, RenderImage, Rendered,
+    TrustedImage, Upload, is_same_file, job_kinds, restore_images, sandbox, source_of,
 };

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use stanchion_catalog::{ImageState::Ready, LockedImages, Original, Rendition};
+use stanchion_catalog::{CatalogError, ImageState::Ready, LockedImages, Original, Rendition};
 use stanchion_jobs::Failure;
 use stanchion_jobs_api::image_import::IMPORT_QUEUE;
 use stanchion_kernel::Uuid;
@@ -20,30 +20,39 @@ use super::upload::describe;
 use super::{Images, Upload, object_key};
 
 /// An image whose files are all in the object store.
-pub(super) struct Rendered {
+pub struct Rendered {
     original: Original,
     renditions: Vec<Rendition>,
 }
 
+/// An image for [`Images::add_trusted`].
+pub struct TrustedImage<'a> {
+    /// The result of [`Images::store_trusted`].
+    pub rendered: &'a Rendered,
+    /// The ids of the variants that it shows.
+    pub variants: Vec<Uuid>,
+}
+
 impl Images {
-    /// Renders an image once, as JPEG only, and adds it to all `products` in one transaction, ready for use. Each product comes with the ids
-    /// of the variants that the image shows.
-    ///
-    /// It needs no job, so that it delays no upload. It is decoded outside the sandbox, so `original` must never come from a client.
+    /// Gives products their images in one transaction, ready for use. It needs no job, so that it delays no upload. Products that have been
+    /// deleted are skipped.
     pub async fn add_trusted(
         &self,
-        products: &[(Uuid, Vec<Uuid>)],
-        original: Bytes,
+        products: &[(Uuid, Vec<TrustedImage<'_>>)],
     ) -> Result<(), ShopError> {
         let add = async {
-            let rendered = self.store_trusted(original).await?;
             let mut tx = self.store.begin().await?;
-            for (product, variants) in products {
-                let mut locked = self.catalog.lock_images(&mut tx, *product).await?;
-                let added = self.add_rendered(&mut tx, &mut locked, &rendered, false);
-                let image = added.await?;
-                for variant in variants {
-                    locked.link(*variant, image);
+            for (product, images) in products {
+                let mut locked = match self.catalog.lock_images(&mut tx, *product).await {
+                    Err(CatalogError::NotFound) => continue,
+                    locked => locked?,
+                };
+                for image in images {
+                    let added = self.add_rendered(&mut tx, &mut locked, image.rendered, false);
+                    let id = added.await?;
+                    for variant in &image.variants {
+                        locked.link(*variant, id);
+                    }
                 }
                 self.catalog.save_images(&mut tx, locked).await?;
             }
@@ -161,8 +170,8 @@ impl Images {
         })
     }
 
-    /// Stores an original and its renditions.
-    async fn store_trusted(&self, original: Bytes) -> Result<Rendered, ShopError> {
+    /// Renders an image as JPEG only, and stores its files. It is decoded outside the sandbox, so `original` must never come from a client.
+    pub async fn store_trusted(&self, original: Bytes) -> Result<Rendered, ShopError> {
         let pipeline = &self.settings.pipeline;
         let probed = pipeline.probe(&original, Extent::Whole)?;
         let hash = ContentHash::of(&original);
