@@ -2,10 +2,14 @@
 
 pub(crate) mod failures;
 pub(crate) mod fill;
+mod french;
 pub(crate) mod images;
+mod orders;
 mod product;
 pub(crate) mod receiver;
 mod vocabulary;
+
+use std::collections::HashSet;
 
 use stanchion_kernel::Entropy;
 
@@ -18,8 +22,12 @@ pub const VARIANTS: usize = 2_400;
 pub const SEED: u64 = 20_261_124;
 /// Currency of the demo products.
 const CURRENCY: &str = "EUR";
+/// SKU of the demo's bundle.
+const BUNDLE_SKU: &str = "KIT-SET";
 /// Further category of the products with a reduced price.
 pub(crate) const SALE: &str = "sale";
+/// The category that is filled by a rule.
+const GIFTS: &str = "gifts";
 /// Number of sizes of a product with options. Each comes in two colors.
 const SIZES: usize = 3;
 const COMBINATIONS: usize = 2 * SIZES;
@@ -33,10 +41,16 @@ pub fn products(seed: u64, variants: usize) -> impl Iterator<Item = Product> {
     let categories = VOCABULARY.categories.as_slice();
     // The product of each category that still lacks variants.
     let mut unfinished: Vec<Option<Product>> = vec![None; categories.len()];
+    let mut names = HashSet::new();
     (0..variants).filter_map(move |index| {
         let at = index % categories.len();
         let number = index / categories.len();
-        let mut drawn = compose(&dice, &categories[at], number + 1);
+        let mut properties = Properties::draw(&dice, &categories[at], number + 1);
+        // A much larger catalog would run out of names.
+        if index < VARIANTS {
+            properties.avoid(&mut names);
+        }
+        let mut drawn = compose(&dice, &categories[at], number + 1, properties);
         if index.is_multiple_of(7) {
             put_on_sale(&mut drawn);
         }
@@ -96,7 +110,6 @@ fn add_variant(
 
 /// Returns the demo's bundle, which is not among the [`products`], and the SKUs of its components.
 pub(crate) fn bundle() -> (Product, Vec<String>) {
-    const SKU: &str = "KIT-SET";
     const NAME: &str = "Set of two pans";
     let pans = products(SEED, VARIANTS)
         .filter(|product| product.category() == "kitchen" && product.status == Status::Active);
@@ -106,7 +119,7 @@ pub(crate) fn bundle() -> (Product, Vec<String>) {
     let price = amount / 1_000 * 900;
     let mut set = Product {
         name: NAME.to_owned(),
-        slug: slug(NAME, SKU),
+        slug: slug(NAME, BUNDLE_SKU),
         description: format!(
             "The set contains one {} and one {}.",
             pans[0].name, pans[1].name
@@ -114,7 +127,7 @@ pub(crate) fn bundle() -> (Product, Vec<String>) {
         categories: vec![pans[0].category(), SALE],
         variants: vec![Variant {
             sale: Some(Sale { price }),
-            ..Variant::new(SKU.to_owned(), amount)
+            ..Variant::new(BUNDLE_SKU.to_owned(), amount)
         }],
         ..pans[0].clone()
     };
@@ -140,10 +153,7 @@ fn slug(name: &str, sku: &str) -> String {
 
 /// Returns the name of the drawing of a variant, and its red, green and blue.
 pub fn look(product: &Product, variant: &Variant) -> Option<(&'static str, [u8; 3])> {
-    let words = VOCABULARY
-        .categories
-        .iter()
-        .find(|category| category.name == product.category())?;
+    let words = VOCABULARY.category(product.category())?;
     let color = match product.attributes.get("color") {
         Some(Attribute::Text(color)) => color,
         _ => variant.options.get(COLOR)?,
@@ -160,7 +170,11 @@ pub fn categories() -> impl Iterator<Item = &'static str> {
 pub fn tree() -> [Vec<(&'static str, Option<&'static str>)>; 2] {
     let categories = VOCABULARY.categories.iter();
     let mut top = Vec::new();
-    for name in categories.clone().map(|words| words.parent).chain([SALE]) {
+    for name in categories
+        .clone()
+        .map(|words| words.parent)
+        .chain([SALE, GIFTS])
+    {
         if !top.contains(&(name, None)) {
             top.push((name, None));
         }
@@ -173,63 +187,113 @@ pub fn tree() -> [Vec<(&'static str, Option<&'static str>)>; 2] {
     ]
 }
 
-fn compose(dice: &Random, words: &'static Category<'static>, serial: usize) -> Product {
-    let noun = &words.nouns[dice.index(words.nouns.len())];
-    let properties = Properties {
-        quality: dice.word(&words.traits),
-        material: dice.word(&words.materials),
-        color: words.colors[(serial - 1) % words.colors.len()],
-        size: dice.word(&words.sizes),
-    };
+fn compose(
+    dice: &Random,
+    words: &'static Category<'static>,
+    serial: usize,
+    properties: Properties,
+) -> Product {
     let sku = format!("{}-{serial:06}", words.prefix);
-    let name = name(dice, words, noun, &properties);
+    let name = properties.name();
     Product {
         slug: slug(&name, &sku),
         name,
-        description: description(dice, words, noun, &properties),
+        description: description(dice, words, &properties),
         categories: vec![words.name],
-        variants: vec![Variant::new(sku, price(dice, noun))],
+        variants: vec![Variant::new(sku, price(dice, properties.noun))],
         currency: CURRENCY,
-        attributes: attributes(dice, words, noun, &properties),
+        attributes: attributes(dice, words, &properties),
         status: status(dice),
+        properties,
     }
 }
 
 /// Properties that appear in the name, the description and the attributes of a product.
+#[derive(Clone, Copy, Debug, PartialEq)]
 struct Properties {
+    noun: &'static Noun<'static>,
     quality: &'static str,
     material: &'static str,
     color: &'static str,
     size: &'static str,
+    maker: &'static str,
+    form: NameForm,
+    purpose: &'static str,
 }
 
-fn name(dice: &Random, words: &Category<'_>, noun: &Noun<'_>, properties: &Properties) -> String {
-    let maker = dice.word(&VOCABULARY.makers);
-    let Properties {
-        quality,
-        color,
-        size,
-        ..
-    } = properties;
-    let thing = noun.name;
-    match dice.below(4) {
-        form if form == 1 || words.has_variants => format!("{maker} {quality} {thing}"),
-        0 => format!("{maker} {thing}, {color}, {size}"),
-        2 => format!("{maker} {quality} {thing}, {size}"),
-        _ => format!("{maker} {quality} {thing}, {color}"),
+/// What a name has besides the maker and the noun.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum NameForm {
+    ColorAndSize,
+    Quality,
+    QualityAndSize,
+    QualityAndColor,
+}
+
+impl Properties {
+    fn draw(dice: &Random, words: &'static Category<'static>, serial: usize) -> Self {
+        let mut drawn = Self {
+            noun: &words.nouns[dice.index(words.nouns.len())],
+            quality: dice.word(&words.traits),
+            material: dice.word(&words.materials),
+            color: words.colors[(serial - 1) % words.colors.len()],
+            size: dice.word(&words.sizes),
+            maker: dice.word(&VOCABULARY.makers),
+            form: match dice.below(4) {
+                form if form == 1 || words.has_variants => NameForm::Quality,
+                0 => NameForm::ColorAndSize,
+                2 => NameForm::QualityAndSize,
+                _ => NameForm::QualityAndColor,
+            },
+            purpose: dice.word(&words.uses),
+        };
+        // Few products have variants, so chance would put none of them on the console's first page, which is sorted by name.
+        if words.has_variants && serial == 1 {
+            drawn.maker = VOCABULARY.makers[0];
+            drawn.quality = words.traits.iter().copied().min().unwrap_or(drawn.quality);
+        }
+        drawn
+    }
+
+    /// Changes the maker until the name is not among the `taken` ones, and adds it to them.
+    fn avoid(&mut self, taken: &mut HashSet<String>) {
+        let mut makers = VOCABULARY.makers.iter().rev();
+        while !taken.insert(self.name())
+            && let Some(&maker) = makers.next()
+        {
+            self.maker = maker;
+        }
+    }
+
+    fn name(&self) -> String {
+        let Self {
+            maker,
+            quality,
+            color,
+            size,
+            ..
+        } = self;
+        let thing = self.noun.name;
+        match self.form {
+            NameForm::ColorAndSize => format!("{maker} {thing}, {color}, {size}"),
+            NameForm::Quality => format!("{maker} {quality} {thing}"),
+            NameForm::QualityAndSize => format!("{maker} {quality} {thing}, {size}"),
+            NameForm::QualityAndColor => format!("{maker} {quality} {thing}, {color}"),
+        }
     }
 }
 
 fn description(
     dice: &Random,
     words: &'static Category<'static>,
-    noun: &Noun<'_>,
     properties: &Properties,
 ) -> String {
     let Properties {
+        noun,
         quality,
         material,
         color,
+        purpose,
         ..
     } = properties;
     let article = if quality.starts_with(['a', 'e', 'i', 'o', 'u']) {
@@ -239,7 +303,6 @@ fn description(
     };
     let article = if is_plural(noun.name) { "Our" } else { article };
     let thing = noun.name;
-    let purpose = dice.word(&words.uses);
     let color = if words.has_variants {
         "two colors"
     } else {
@@ -274,10 +337,9 @@ fn price(dice: &Random, noun: &Noun<'_>) -> i64 {
 fn attributes(
     dice: &Random,
     words: &'static Category<'static>,
-    noun: &Noun<'_>,
     properties: &Properties,
 ) -> Attributes {
-    let (light, heavy) = noun.grams;
+    let (light, heavy) = properties.noun.grams;
     let step = if heavy > 1000 { 50 } else { 1 };
     let mut list = vec![
         ("color", Attribute::Text(properties.color)),

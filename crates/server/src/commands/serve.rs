@@ -149,13 +149,14 @@ fn start_demo(
     modules: &Modules,
     routers: &Routers,
     drill: watch::Sender<Drill>,
-    (key, is_new): &(ApiKey, bool),
+    (key, is_unfinished): &(ApiKey, bool),
     listening: &Listening,
 ) {
-    if *is_new {
+    if *is_unfinished {
         let client = demo::failures::Client {
             router: routers.public.clone(),
-            key: key.to_string(),
+            store: host.store.clone(),
+            key: key.clone(),
             base: base_url(listening),
         };
         tokio::spawn(

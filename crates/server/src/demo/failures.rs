@@ -1,6 +1,7 @@
 //! A dead letter and a webhook with attempts, so that the console has a failure to show.
 //!
-//! They come from real requests to the router, once for each database. Neither causes work during a drill.
+//! They come from real requests to the router, once for each database. If the server stops before both are complete, its
+//! next start adds them. Neither causes work during a drill.
 
 use anyhow::ensure;
 use axum::Router;
@@ -8,11 +9,14 @@ use axum::body::{Body, to_bytes};
 use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use axum::http::{Method, Request};
 use serde_json::{Value, json};
+use stanchion_store::Store;
+use stanchion_web::auth::ApiKey;
 use tower::ServiceExt as _;
 
-use super::receiver;
+use super::{fill, receiver};
 
 const QUEUE: &str = "invoices";
+const KIND: &str = "invoice.send";
 const WEBHOOK: &str = "/v1/webhooks/erp-demo";
 /// Event types that neither drills nor the demo images cause.
 const TYPES: [&str; 2] = ["product.created", "product.deleted"];
@@ -26,7 +30,8 @@ const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// A client of the server's own API.
 pub(crate) struct Client {
     pub(crate) router: Router,
-    pub(crate) key: String,
+    pub(crate) store: Store,
+    pub(crate) key: ApiKey,
     /// URL of the server, for its receivers.
     pub(crate) base: String,
 }
@@ -34,15 +39,33 @@ pub(crate) struct Client {
 impl Client {
     /// Adds both examples. The demo works without them, so an error is only logged.
     pub(crate) async fn add_failures(self) {
-        let (job, webhook) = tokio::join!(self.add_dead_letter(), self.add_webhook());
-        if let Err(error) = job.and(webhook) {
-            tracing::warn!(%error, "cannot add the demo's dead letter and webhook");
+        match self.add_both().await {
+            Ok(()) => tracing::info!("added the demo's dead letter and webhook"),
+            Err(error) => tracing::warn!(%error, "cannot add the demo's dead letter and webhook"),
         }
     }
 
+    async fn add_both(&self) -> anyhow::Result<()> {
+        let (job, webhook) = tokio::join!(self.add_dead_letter(), self.add_webhook());
+        job.and(webhook)?;
+        Ok(fill::mark_as_finished(&self.store, self.key.id).await?)
+    }
+
     async fn add_dead_letter(&self) -> anyhow::Result<()> {
+        let path = format!("/v1/jobs?queue={QUEUE}&kind={KIND}&limit=1");
+        let earlier = &self.send(Method::GET, &path, Value::Null).await?["items"][0];
+        match earlier["state"].as_str() {
+            Some("dead") => return Ok(()),
+            // The lease of an interrupted start is lost, so its job cannot be continued.
+            Some("waiting" | "running") => {
+                let id = earlier["id"].as_str().unwrap_or_default();
+                let path = format!("/v1/jobs/{id}/cancel");
+                self.send(Method::POST, &path, Value::Null).await?;
+            }
+            _ => {}
+        }
         let args = json!({"order": "A-1042", "to": "ada@shop.example"});
-        let job = json!({"kind": "invoice.send", "queue": QUEUE, "args": args});
+        let job = json!({"kind": KIND, "queue": QUEUE, "args": args});
         self.send(Method::POST, "/v1/jobs", job).await?;
         for (reason, message) in ATTEMPTS {
             let claim = json!({"worker": "demo-mailer", "wait_seconds": 10});
@@ -70,12 +93,16 @@ impl Client {
     }
 
     async fn send(&self, method: Method, path: &str, body: Value) -> anyhow::Result<Value> {
+        let body = match body {
+            Value::Null => Body::empty(),
+            body => Body::from(body.to_string()),
+        };
         let request = Request::builder()
             .method(method)
             .uri(path)
             .header(AUTHORIZATION, format!("Bearer {}", self.key))
             .header(CONTENT_TYPE, "application/json")
-            .body(Body::from(body.to_string()))?;
+            .body(body)?;
         let Ok(response) = self.router.clone().oneshot(request).await;
         let status = response.status();
         let body = to_bytes(response.into_body(), MAX_RESPONSE_BYTES).await?;

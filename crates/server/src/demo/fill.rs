@@ -1,30 +1,35 @@
-//! Demo data: products with stock in an empty catalog, and an admin key.
+//! Demo data: a shop with products, stock and orders in an empty database, and an admin key.
 
 use std::collections::HashSet;
-use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};
-use stanchion_catalog::{Catalog, CatalogError, CategoryEdit, ProductInput, View};
+use stanchion_catalog::{
+    Catalog, CatalogError, CategoryEdit, EditKind, LanguageTag, LocaleEdit, LocaleStatus,
+    MarketEdit, Markets, Precondition, ProductEdit, ProductInput, View,
+};
 use stanchion_inventory::Sales;
-use stanchion_kernel::{Entropy, Uuid};
+use stanchion_kernel::{Entropy, Timestamp, Uuid};
 use stanchion_merchant::Products;
 use stanchion_shop::{Shop, ShopError};
 use stanchion_stock::{
-    Adjust, Configure, Confirm, DEFAULT_LOCATION, Invalid, Line, Lines, LocationEdit, Refusal,
-    ReservationFilter, Reserve, Stock, StockError, Transfer,
+    Adjust, Configure, DEFAULT_LOCATION, LocationEdit, Refusal, Stock, StockError, Transfer,
 };
 use stanchion_store::query::Query;
 use stanchion_store::{Store, StoreError};
 use stanchion_web::auth::{ApiKey, NameSet, Scope};
-use stanchion_web::keys::{Keys, NewKey};
+use stanchion_web::keys::{KeyRecord, Keys, NewKey};
 
-use crate::demo::{self, Product, Status, Variant};
+use crate::demo::{self, Product, Status, Variant, french, orders};
 
 /// Scope that marks the keys of a filled demo. It allows nothing, and no user can give it to a key.
 const MARK: &str = "demo";
+/// A further such scope, which the key has until the failures have been added.
+const UNFINISHED: &str = "demo-unfinished";
+/// Key of the second market, Canada. The handbook's examples create others.
+const MARKET: &str = "ca";
 /// Number of products in a transaction.
 const BATCH: usize = 500;
 /// One of this number of products has views. It is prime, so that they belong to different categories.
@@ -37,15 +42,13 @@ const FEATURED: usize = 8;
 const LOW_STOCK: i64 = 5;
 /// Backorder limit of some sold-out SKUs.
 const BACKORDER_LIMIT: i64 = 20;
-/// Number of orders that are waiting to ship.
-const ORDERS: usize = 4;
 /// Code of the second location.
 const STORE: &str = "store";
 /// Number of keys in one query.
 const KEYS: u32 = 200;
 
 /// Fills an empty catalog or continues an interrupted fill, and returns a key with all scopes that only this process accepts. The flag
-/// tells whether this call has completed the fill.
+/// tells whether the [failures](super::failures) still have to be added.
 ///
 /// The key is created last. So a database with a demo key, even a revoked one, began as a demo and is not filled again.
 pub(crate) async fn prepare(
@@ -54,9 +57,7 @@ pub(crate) async fn prepare(
     keys: &Keys,
 ) -> anyhow::Result<(ApiKey, bool)> {
     let earlier = demo_keys(keys).await?;
-    let is_new = earlier.is_empty();
-    let mut scopes = Scope::ALL.map(|scope| scope.to_string()).to_vec();
-    if is_new {
+    if earlier.is_empty() {
         ensure!(
             may_fill(products.shop().catalog()).await?,
             "cannot start a demo: the database has products and was not created as a demo; leave out `--demo`, or \
@@ -64,16 +65,42 @@ pub(crate) async fn prepare(
         );
         if let Err(error) = products.shop().check_writable() {
             tracing::warn!(%error, "cannot fill the demo catalog");
-            return Ok((new_key(keys, scopes).await?, false));
+            return Ok((new_key(keys, scopes_with(&[])).await?, false));
         }
         fill(store, products).await?;
     }
+    let is_unfinished = earlier.first().is_none_or(|key| has_mark(key, UNFINISHED));
     // The keys of a server that has crashed are useless, but lists would show them as valid.
-    for id in earlier {
-        keys.revoke_with_descendants(id, None).await?;
+    for key in earlier {
+        keys.revoke_with_descendants(key.id, None).await?;
     }
-    scopes.push(MARK.to_owned());
-    Ok((new_key(keys, scopes).await?, is_new))
+    let marks: &[&str] = if is_unfinished {
+        &[MARK, UNFINISHED]
+    } else {
+        &[MARK]
+    };
+    Ok((new_key(keys, scopes_with(marks)).await?, is_unfinished))
+}
+
+/// Notes on the demo's key that the failures have been added, so that the next start does not add them again.
+pub(super) async fn mark_as_finished(store: &Store, key: Uuid) -> Result<(), StoreError> {
+    const SET_SCOPES: &str = "UPDATE stanchion_web.keys SET scopes = $1 WHERE id = $2";
+    Query::new("demo_finished", SET_SCOPES)
+        .bind_words(&scopes_with(&[MARK]))
+        .bind(key)
+        .execute(store)
+        .await
+}
+
+/// Returns all scopes, and these marks.
+fn scopes_with(marks: &[&str]) -> Vec<String> {
+    let mut scopes = Scope::ALL.map(|scope| scope.to_string()).to_vec();
+    scopes.extend(marks.iter().copied().map(str::to_owned));
+    scopes
+}
+
+fn has_mark(key: &KeyRecord, mark: &str) -> bool {
+    key.scopes.iter().any(|scope| scope == mark)
 }
 
 /// Each step skips what an earlier attempt has done, so it can be repeated on a busy machine.
@@ -85,6 +112,10 @@ async fn fill(store: &Store, writes: &Products) -> anyhow::Result<()> {
     let currency = currency.as_deref().unwrap_or(demo::CURRENCY);
     let products: Vec<_> = demo::products(demo::SEED, demo::VARIANTS).collect();
     let variants = variants_by_serial(&products);
+    let locale: LanguageTag = french::TAG.parse()?;
+    shop.retry_while_busy(|| add_locale(catalog, &locale))
+        .await
+        .context("cannot add the demo's second language")?;
     shop.retry_while_busy(|| add_categories(catalog))
         .await
         .context("cannot add the demo categories")?;
@@ -93,19 +124,23 @@ async fn fill(store: &Store, writes: &Products) -> anyhow::Result<()> {
             .await
             .context("cannot fill the demo catalog")?;
     }
+    shop.retry_while_busy(|| add_market(catalog))
+        .await
+        .context("cannot add the demo market")?;
     shop.retry_while_busy(|| add_locations(shop))
         .await
         .context("cannot add the demo locations")?;
+    let ordered = ordered_skus(&variants);
+    shop.retry_while_busy(|| orders::add(shop.stock(), &ordered))
+        .await
+        .context("cannot add the demo orders")?;
     add_stock(shop, &variants)
         .await
         .context("cannot add the demo stock")?;
-    shop.retry_while_busy(|| add_orders(shop.stock(), &variants))
-        .await
-        .context("cannot add the demo orders")?;
     shop.retry_while_busy(|| add_bundle(writes, currency))
         .await
         .context("cannot add the demo bundle")?;
-    shop.retry_while_busy(|| add_prior_prices(store))
+    shop.retry_while_busy(|| backdate(store))
         .await
         .context("cannot add the demo's price history")?;
     shop.retry_while_busy(|| feature(catalog, &products))
@@ -130,9 +165,54 @@ fn variants_by_serial(products: &[Product]) -> Vec<(&Product, &Variant)> {
     all
 }
 
-fn to_input(mut product: Value, currency: &str) -> Result<ProductInput, CatalogError> {
-    product["currency"] = currency.into();
-    ProductInput::from_json(product)
+/// Returns the document of a product, with its costs and its French texts.
+fn to_document(product: &Product, currency: &str) -> Value {
+    let mut document = json!(product);
+    document["currency"] = currency.into();
+    document["translations"] = french::of_product(product).into();
+    // Drafts have no cost yet, which the report of the stock's value points out.
+    if product.status != Status::Draft {
+        for (position, variant) in product.variants.iter().enumerate() {
+            let percent = 35 + variant.price() % 23;
+            document["variants"][position]["cost"] = (variant.price() * percent / 100).into();
+        }
+    }
+    document
+}
+
+fn to_input(document: Value) -> Result<ProductInput, CatalogError> {
+    ProductEdit::parse(document, EditKind::Create)?.apply_in(
+        &Markets::default(),
+        &[french::TAG.to_owned()].into(),
+        None,
+        &Precondition::Any,
+        Timestamp::default(),
+    )
+}
+
+async fn add_locale(catalog: &Catalog, tag: &LanguageTag) -> Result<(), CatalogError> {
+    let edit = LocaleEdit {
+        status: Some(LocaleStatus::Public),
+        labels: french::labels(),
+        version: None,
+    };
+    catalog.put_locale(tag, edit).await.map(drop)
+}
+
+async fn add_market(catalog: &Catalog) -> Result<(), CatalogError> {
+    let fields = [
+        ("currency", json!("CAD")),
+        ("status", json!("public")),
+        ("rate", json!("1.55")),
+        ("rounding", json!({"step": 100, "ending": 99})),
+        ("follows_sales", json!(true)),
+    ];
+    let fields = fields.map(|(name, value)| (name.to_owned(), value));
+    let edit = MarketEdit {
+        fields: fields.into_iter().collect(),
+        ..MarketEdit::default()
+    };
+    catalog.put_market(MARKET, edit, Vec::new()).await.map(drop)
 }
 
 /// Creates the products that an interrupted fill has not created yet.
@@ -146,7 +226,8 @@ async fn add_products(
     let mut writes = Vec::new();
     for product in products {
         if !known.contains_key(&product.slug) {
-            writes.extend(catalog.prepare(None, to_input(json!(product), currency)?)?);
+            let input = to_input(to_document(product, currency))?;
+            writes.extend(catalog.prepare(None, input)?);
         }
     }
     if !writes.is_empty() {
@@ -182,12 +263,12 @@ async fn add_locations(shop: &Shop) -> Result<(), ShopError> {
 
 async fn add_bundle(products: &Products, currency: &str) -> Result<(), ShopError> {
     let (bundle, parts) = demo::bundle();
-    let mut bundle = json!(bundle);
+    let mut bundle = to_document(&bundle, currency);
     bundle["variants"][0]["components"] = parts
         .iter()
         .map(|sku| json!({"sku": sku, "quantity": 1}))
         .collect();
-    match products.create(to_input(bundle, currency)?).await {
+    match products.create(to_input(bundle)?).await {
         Ok(_)
         | Err(ShopError::Catalog(CatalogError::SkuTaken { .. } | CatalogError::SlugTaken { .. })) => {
             Ok(())
@@ -196,17 +277,24 @@ async fn add_bundle(products: &Products, currency: &str) -> Result<(), ShopError
     }
 }
 
-/// Pretends that the variants on sale had their regular prices for the last 60 days, so that a storefront has prices to cross out. No cache
-/// or index has read them yet.
-async fn add_prior_prices(store: &Store) -> Result<(), StoreError> {
+/// Pretends that the variants and the market are as old as the first delivery, and that the sales have only just begun. A storefront then
+/// has prices to cross out, and the reports find variants that have not sold. No cache or index has read them yet.
+async fn backdate(store: &Store) -> Result<(), StoreError> {
     const FORMER_PRICES: &str = "INSERT INTO stanchion_catalog.former_prices (variant_id, replaced_at, regular_price)
         SELECT id, updated_at, regular_price FROM stanchion_catalog.variants WHERE sale_price IS NOT NULL ON CONFLICT DO NOTHING";
-    const BACKDATE: &str = "UPDATE stanchion_catalog.variants SET created_at = updated_at - $1 WHERE sale_price IS NOT NULL";
-    let former = Query::new("demo_prior_prices", FORMER_PRICES);
-    former.execute(store).await?;
-    let backdate = Query::new("demo_prior_prices", BACKDATE);
-    let backdate = backdate.bind_duration(Duration::from_hours(60 * 24));
-    backdate.execute(store).await?;
+    const VARIANTS: &str = "UPDATE stanchion_catalog.variants SET created_at = updated_at - $1";
+    const OF_MARKET: &str =
+        "UPDATE stanchion_catalog.markets SET updated_at = now() - $1 WHERE key = $2";
+    let queries = [
+        Query::new("demo_backdate", FORMER_PRICES),
+        Query::new("demo_backdate", VARIANTS).bind_duration(orders::SHOP_AGE),
+        Query::new("demo_backdate", OF_MARKET)
+            .bind_duration(orders::SHOP_AGE)
+            .bind(MARKET.to_owned()),
+    ];
+    for query in queries {
+        query.execute(store).await?;
+    }
     Ok(())
 }
 
@@ -218,7 +306,11 @@ async fn add_categories(catalog: &Catalog) -> Result<(), CatalogError> {
             .enumerate()
             .map(|(position, (key, parent))| {
                 let name = key[..1].to_uppercase() + &key[1..];
-                let fields = json!({"name": name, "parent": parent, "position": position});
+                let mut fields = json!({"name": name, "parent": parent, "position": position});
+                fields["translations"] = french::of_category(key).into();
+                if key == demo::GIFTS {
+                    fields["rule"] = json!({"all": ["attribute=tags:gift", "in_stock=true"]});
+                }
                 catalog.put_category(key, CategoryEdit::Put(fields))
             });
         try_join_all(puts).await?;
@@ -273,8 +365,7 @@ fn fate(index: usize, product: &Product, delivered: i64) -> Option<Fate> {
         })
     };
     match index {
-        // Drills buy the first products by name.
-        _ if product.name.starts_with('A') => None,
+        _ if is_for_drills(product) => None,
         _ if index % 57 == 26 => sold(0, BACKORDER_LIMIT),
         _ if index % 19 == 7 => sold(0, 0),
         _ if index % 13 == 5 => sold(1 + delivered % LOW_STOCK, 0),
@@ -283,42 +374,22 @@ fn fate(index: usize, product: &Product, delivered: i64) -> Option<Fate> {
     }
 }
 
-/// Adds paid orders of two variants each. An interrupted fill finds its orders by their references.
-async fn add_orders(stock: &Stock, variants: &[(&Product, &Variant)]) -> Result<(), StockError> {
-    let in_stock = variants
-        .iter()
-        .enumerate()
-        .filter(|(index, (product, variant))| {
-            product.status == Status::Active
-                && variant.enabled
-                && fate(*index, product, 0).is_none()
-        });
-    let skus: Vec<_> = in_stock.map(|(_, (_, variant))| &variant.sku).collect();
-    for (number, skus) in (1001..).zip(skus.rchunks(2).take(ORDERS)) {
-        let filter = ReservationFilter {
-            reference: Some(format!("order-{number}")),
-            ..ReservationFilter::default()
-        };
-        let cart = if let Some(cart) = stock.reservations(&filter, None, 1).await?.items.pop() {
-            cart
-        } else {
-            let lines = skus.iter().zip(1..).map(|(sku, quantity)| Line {
-                sku: (*sku).clone(),
-                quantity,
-            });
-            let reserve = Reserve {
-                lines: Lines::new(lines.collect()).map_err(Invalid::from)?,
-                locations: Vec::new(),
-                ttl: None,
-                reference: filter.reference,
-                key: None,
-                use_safety_stock: false,
-            };
-            stock.reserve(reserve, None).await?
-        };
-        stock.confirm(cart.id, Confirm::default(), None).await?;
+/// Chooses the SKUs that have a history of orders, among the newer ones that have no other fate.
+fn ordered_skus<'a>(variants: &[(&Product, &'a Variant)]) -> Vec<&'a str> {
+    let mut skus = Vec::new();
+    for (index, &(product, variant)) in variants.iter().enumerate().rev() {
+        let is_for_sale = product.status == Status::Active && variant.enabled;
+        if is_for_sale && !is_for_drills(product) && fate(index, product, 0).is_none() {
+            skus.push(variant.sku.as_str());
+        }
     }
-    Ok(())
+    // Neighbors can be sizes of the same product.
+    skus.into_iter().step_by(7).take(orders::SKUS).collect()
+}
+
+/// Drills buy the first products by name, so those need plenty of stock.
+fn is_for_drills(product: &Product) -> bool {
+    product.name.starts_with('A')
 }
 
 /// Each step requires a version, so that an interrupted fill does not repeat it.
@@ -433,20 +504,17 @@ async fn new_key(keys: &Keys, scopes: Vec<String>) -> anyhow::Result<ApiKey> {
     })
 }
 
-/// Ids of all demo keys, including revoked ones.
-async fn demo_keys(keys: &Keys) -> anyhow::Result<Vec<Uuid>> {
+/// Lists all demo keys, including revoked ones, the newest first.
+async fn demo_keys(keys: &Keys) -> anyhow::Result<Vec<KeyRecord>> {
     let mut found = Vec::new();
     let mut before = None;
     loop {
         let page = keys.list(before, KEYS).await?;
-        found.extend(
-            page.iter()
-                .filter(|key| key.scopes.iter().any(|scope| scope == MARK))
-                .map(|key| key.id),
-        );
-        match page.last() {
-            Some(last) if page.len() == KEYS as usize => before = Some(last.id),
-            _ => return Ok(found),
+        let is_last_page = page.len() < KEYS as usize;
+        before = page.last().map(|key| key.id);
+        found.extend(page.into_iter().filter(|key| has_mark(key, MARK)));
+        if is_last_page {
+            return Ok(found);
         }
     }
 }

@@ -3,6 +3,8 @@ use std::collections::BTreeMap;
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
+use super::Properties;
+
 /// A generated product. It serializes to a line of an import.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Product {
@@ -22,6 +24,9 @@ pub struct Product {
     pub status: Status,
     /// Variants in order, at least one.
     pub variants: Vec<Variant>,
+    /// The words of its texts, from which their translations are composed.
+    #[serde(skip)]
+    pub(super) properties: Properties,
 }
 
 impl Product {

@@ -18,6 +18,14 @@ pub(super) struct Vocabulary<'a> {
     pub(super) categories: Vec<Category<'a>>,
 }
 
+impl<'a> Vocabulary<'a> {
+    pub(super) fn category(&self, name: &str) -> Option<&Category<'a>> {
+        self.categories
+            .iter()
+            .find(|category| category.name == name)
+    }
+}
+
 /// Vocabulary of a category. No list is empty.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -42,10 +50,21 @@ pub(super) struct Category<'a> {
     pub(super) care: Vec<&'a str>,
     pub(super) tags: Vec<&'a str>,
     pub(super) extras: Vec<Extra<'a>>,
+    pub(super) french: Translated<'a>,
+}
+
+/// Translations of a category's lists, each in the order of its original.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Translated<'a> {
+    #[serde(borrow)]
+    pub(super) nouns: Vec<&'a str>,
+    pub(super) traits: Vec<&'a str>,
+    pub(super) uses: Vec<&'a str>,
 }
 
 /// A kind of product, with its ranges of price and weight.
-#[derive(Deserialize)]
+#[derive(Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Noun<'a> {
     pub(super) name: &'a str,

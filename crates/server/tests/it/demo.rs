@@ -48,6 +48,18 @@ fn skus_are_unique_and_names_vary() {
 }
 
 #[test]
+fn names_are_unique_and_the_first_screen_by_name_has_a_product_with_variants() {
+    let mut products = demo_products();
+    products.sort_by_cached_key(|product| product.name.to_lowercase());
+    for pair in products.windows(2) {
+        assert_ne!(pair[0].name, pair[1].name);
+    }
+    let first = &products[..10];
+    assert!(first.iter().any(|product| product.variants.len() > 1));
+    assert!(first.iter().any(|product| product.variants.len() == 1));
+}
+
+#[test]
 fn every_field_is_plausible() {
     for product in demo_products() {
         let shown = format!("{product:?}");

@@ -5,14 +5,21 @@ use reqwest::header::{ETAG, IF_NONE_MATCH};
 use serde_json::{Value, json};
 use stanchion::demo;
 use stanchion_media::demo::product_image;
-use stanchion_testkit::{Postgres, TempDir, assert_contains};
+use stanchion_testkit::{Postgres, TempDir, assert_contains, eventually};
 
-use crate::process::{fail, import, stanchion, succeed};
-use crate::server::{Fetch as _, Server, serve, status};
+use crate::process::{DEADLINE, fail, import, stanchion, succeed};
+use crate::server::{Fetch as _, Server, id_of, serve, status};
+use crate::site::Site;
+
+const ADDED_FAILURES: &str = "added the demo's dead letter and webhook";
 
 /// Counts the products of the demo, including its bundle.
 fn with_bundle() -> usize {
     demo::products(demo::SEED, demo::VARIANTS).count() + 1
+}
+
+fn items(page: &Value) -> &[Value] {
+    page["items"].as_array().expect("a list")
 }
 
 #[tokio::test]
@@ -52,7 +59,7 @@ async fn a_demo_start_creates_a_catalog_and_a_key() {
     let orders = server.get("/v1/reservations?state=confirmed").await;
     assert_eq!(
         orders["items"].as_array().map(Vec::len),
-        Some(4),
+        Some(8),
         "{orders}"
     );
     server
@@ -73,6 +80,123 @@ async fn a_demo_start_creates_a_catalog_and_a_key() {
         304
     );
     server.stop().await;
+}
+
+/// Checks the orders, and that each report has something to show.
+async fn assert_has_history(server: &Server) {
+    let waiting = server.get("/v1/reservations?state=confirmed").await;
+    assert_eq!(items(&waiting).len(), 8, "{waiting}");
+    let sales = server
+        .until("/v1/reports/sales?days=59", |report| {
+            report["pending_orders"] == 0
+        })
+        .await;
+    // In the first hour of a day, that day has no orders yet.
+    let mut past_days = items(&sales)[..58].iter();
+    assert!(past_days.all(|day| day["sold"] != 0), "{sales}");
+    assert!(sales["returned"].as_i64() > Some(0), "{sales}");
+    let best = server.get("/v1/reports/best-sellers").await;
+    assert!(items(&best).len() >= 20, "{best}");
+    // These two need the times on sale, which are traced in the background.
+    for path in ["/v1/reports/unsold", "/v1/reports/reorder"] {
+        let is_believable = |report: &Value| matches!(report["total"].as_i64(), Some(3..100));
+        server.until(path, is_believable).await;
+    }
+    let value = server.get("/v1/reports/stock-value").await;
+    assert!(value["value"].as_f64() > Some(0.0), "{value}");
+    assert!(value["skus_without_cost"].as_i64() > Some(0), "{value}");
+}
+
+#[tokio::test]
+async fn the_demo_has_a_market_a_language_a_category_by_rule_and_sales() {
+    let directory = TempDir::new().expect("a directory");
+    let server = Server::demo(directory.path()).await;
+    assert_has_history(&server).await;
+
+    let missing = "/v1/translations?locale=fr&state=missing&type=product&type=category";
+    assert_eq!(server.get(missing).await["items"], json!([]));
+    server.wait_for_status("/v1/search", 200).await;
+    let french = "/v1/search?locale=fr&market=ca&q=th%C3%A9i%C3%A8re&on_sale=true";
+    // Until the French index is built, the original one answers.
+    eventually("a French search", DEADLINE, || async {
+        let name = server.json(french).await["items"][0]["name"].to_string();
+        name.contains("Théière")
+    })
+    .await;
+    let found = server.json(french).await;
+    let teapot = &found["items"][0];
+    assert_eq!(teapot["variant"]["price"]["currency"], "CAD", "{teapot}");
+    let prior = &teapot["variant"]["lowest_prior_price"];
+    assert!(prior["amount"].is_i64(), "{teapot}");
+
+    let by_rule = server.json("/v1/search?category=gifts").await;
+    assert!(!items(&by_rule).is_empty(), "{by_rule}");
+    let assigned = server.json("/v1/products?category=gifts").await;
+    assert_eq!(assigned["items"], json!([]));
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_restart_completes_the_images_of_all_colors_and_restores_no_deleted_one() {
+    let directory = TempDir::new().expect("a directory");
+    let jackets = "/v1/products?category=outerwear";
+    let counts = |page: &Value| -> Vec<usize> {
+        let count = |item: &Value| item["images"].as_array().map_or(0, Vec::len);
+        items(page).iter().map(count).collect()
+    };
+    let first = Server::demo(directory.path()).await;
+    let page = first.until(jackets, |page| counts(page)[0] > 0).await;
+    assert!(!counts(&page).contains(&1), "a color lacks its image");
+    let image = id_of(&page["items"][0]["images"][1]);
+    first.delete(&format!("/v1/images/{image}")).await;
+    first.stop().await;
+
+    let second = Server::demo(directory.path()).await;
+    let is_complete = |page: &Value| counts(page)[1..].iter().all(|count| *count == 2);
+    let page = second.until(jackets, is_complete).await;
+    assert_eq!(counts(&page)[0], 1);
+    second.stop().await;
+}
+
+#[tokio::test]
+async fn slow_a_restart_repeats_no_order_and_completes_the_failures() {
+    let site = Site::new();
+    let first = Server::demo(site.path()).await;
+    first.logs(ADDED_FAILURES).await;
+    first.stop().await;
+    let count_movements = || -> i64 {
+        let count = "SELECT count(*) FROM stanchion_stock_stock_movements";
+        let counted = site.connect().query_row(count, [], |row| row.get(0));
+        counted.expect("a count")
+    };
+    let movements = count_movements();
+    // Without its key, the fill counts as interrupted after its last step.
+    site.execute("DELETE FROM stanchion_web_keys").await;
+    let second = Server::demo(site.path()).await;
+    second.logs(ADDED_FAILURES).await;
+    assert_eq!(count_movements(), movements);
+
+    // A stop in the middle of the failures leaves the mark, a claimed job, and a webhook with the broken receiver.
+    let job = json!({"kind": "invoice.send", "queue": "invoices"});
+    second.post("/v1/jobs", job).await;
+    let claim = json!({"worker": "demo-mailer", "wait_seconds": 10});
+    second.post("/v1/queues/invoices/claim", claim).await;
+    let webhook = "/v1/webhooks/erp-demo";
+    let url = format!("{}/demo/broken-webhook", second.base);
+    let broken = json!({"url": url, "types": ["product.created"]});
+    second.put(webhook, broken).await;
+    second.stop().await;
+    site.execute("UPDATE stanchion_web_keys SET scopes = scopes || ' demo-unfinished'")
+        .await;
+    let third = Server::demo(site.path()).await;
+    third.logs(ADDED_FAILURES).await;
+    let jobs = third.get("/v1/jobs?queue=invoices").await;
+    let states: Vec<_> = items(&jobs).iter().map(|job| &job["state"]).collect();
+    assert_eq!(states.len(), 3, "{jobs}");
+    assert_eq!([states[0], states[2]], ["dead", "dead"], "{jobs}");
+    let tested = third.post(&format!("{webhook}/test"), json!({})).await;
+    assert_eq!(tested["status"], 200, "{tested}");
+    third.stop().await;
 }
 
 #[tokio::test]
@@ -210,10 +334,7 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     assert_eq!(first.create(&first.key, "MINE-1").await.status(), 201);
     let dead = "/v1/jobs?state=dead";
     let log = "/v1/webhooks/erp-demo/attempts";
-    let webhooks = "/v1/webhooks";
-    first
-        .until(webhooks, |page| page["items"][0].is_object())
-        .await;
+    first.logs(ADDED_FAILURES).await;
     let has_tests = |log: &Value| log.to_string().matches("webhook.test").count() == 2;
     let attempts = first.until(log, has_tests).await.to_string();
     assert_contains(&attempts, "invalid signature");
@@ -234,6 +355,8 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     let jobs = second.get("/v1/jobs?queue=invoices").await;
     assert_eq!(jobs["items"].as_array().map(Vec::len), Some(1));
     assert!(has_tests(&second.get(log).await));
+    let keys = second.get("/v1/keys").await.to_string();
+    assert!(!keys.contains("demo-unfinished"), "{keys}");
     second.stop().await;
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(
@@ -298,6 +421,8 @@ async fn the_demo_runs_on_postgres() {
         .arg("--demo")
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
     let server = Server::start_demo(migrating).await;
+    assert_has_history(&server).await;
+    server.logs(ADDED_FAILURES).await;
     assert_eq!(server.create(&server.key, "MINE-1").await.status(), 201);
     server.wait_for_status("/v1/search", 200).await;
     let found = server.json("/v1/search?q=teap").await;

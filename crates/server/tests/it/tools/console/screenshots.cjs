@@ -118,12 +118,12 @@ async function market(user) {
   });
   await page.setViewportSize({ width: 1360, height: 2400 });
   await user.open(`catalog/${id}`);
+  await page.getByLabel("Market", { exact: true }).selectOption("ch");
   await page.getByPlaceholder("16.90").waitFor();
   saveImage("console-market.png", await page.locator(".markets").screenshot());
 }
 
 async function translations(user) {
-  await user.api("PUT", "/v1/locales/fr", {});
   const { id } = await user.api("POST", "/v1/products", {
     sku: "OVERSHIRT",
     name: "Linen shirt",
@@ -151,7 +151,7 @@ async function translations(user) {
   });
 }
 
-/** The market and the language come last, because they add controls to the other screens. */
+/** The market and the translations come last, because they add products to the other screens. */
 const SCENES = {
   tour,
   catalog,
