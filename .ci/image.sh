@@ -99,25 +99,16 @@ stop_container() {
     expect_exit 0 "stopped: all"
 }
 
-# Starts the demo and uploads an image, which unlike the demo's own images needs temporary files and the decoder's process.
+# Starts the demo and uploads an image. Takes options of `docker run`.
 check_upload() {
-    local url key product
+    local url key
     start_container "$@" --publish 127.0.0.1::8080 "$image" serve --demo
     expect_health healthy
     url=http://$("$engine" port "$container" 8080)
     check_demo "$url"
-    has_thumbnail "$url" > upload.jpg
     key=$("$engine" logs "$container" 2>&1 | awk '/admin key/ { print $3 }')
-    local request=(curl -sSf -m 60 --header "Authorization: Bearer $key")
-    product=$("${request[@]}" --json '{"sku": "CHECK", "name": "Check", "regular_price": 1, "currency": "EUR"}' \
-        --output /dev/null --write-out '%header{location}' "$url/v1/products")
-    "${request[@]}" --header 'Content-Type: image/jpeg' --data-binary @upload.jpg --output /dev/null "$url$product/images"
-    wait_for "the upload was not rendered" has_webp "${request[@]}" "$url$product"
+    upload_image "$url" "$key"
     stop_container
-}
-
-has_webp() {
-    "$@" | grep '\.webp'
 }
 
 check_directories() {

@@ -53,6 +53,32 @@ jobs:
       - uses: actions/upload-artifact@v6
         with: {name: "image-${{ matrix.runner }}", path: target/artifacts/*.image.tgz, if-no-files-found: error}
 
+  packages:
+    needs: archive
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 20
+    env: {CARGO_TARGET_DIR: target}
+    steps:
+      - uses: actions/checkout@v5
+        with: {persist-credentials: false}
+      - uses: actions/download-artifact@v7
+        with: {name: "archive-${{ matrix.runner }}", path: target/artifacts}
+      - run: .ci/release packages
+      - uses: actions/upload-artifact@v6
+        with:
+          name: packages-${{ matrix.runner }}
+          path: |
+            target/artifacts/*.whl
+            target/artifacts/stanchion-[a-z]*.tgz
+          if-no-files-found: error
+      # Every platform packs the same launcher for npm, and the release needs it once.
+      - if: matrix.runner == 'ubuntu-24.04'
+        uses: actions/upload-artifact@v6
+        with: {name: launcher, path: "target/artifacts/stanchion-[0-9]*.tgz", if-no-files-found: error}
+
   clients:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -66,7 +92,7 @@ jobs:
 
   # The only job that can write. It compiles and starts nothing.
   publish:
-    needs: [checks, archive, image, clients]
+    needs: [checks, archive, image, packages, clients]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:
