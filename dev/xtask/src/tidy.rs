@@ -3,6 +3,7 @@
 mod commands;
 mod features;
 mod layers;
+mod links;
 mod modules;
 mod rust;
 mod sources;
@@ -39,6 +40,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("sources", sources::check(&files)),
         ("modules", modules::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
+        ("links", links::check(&files)),
     ];
     let mut output = std::io::stdout().lock();
     let mut count = 0;
