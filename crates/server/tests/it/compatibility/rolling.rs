@@ -1,8 +1,10 @@
-//! A shop is upgraded and rolled back while customers keep ordering.
+//! A shop is upgraded, rolled back and upgraded again while customers keep ordering.
 
+mod new_features;
 mod translations;
 
 use std::cell::{Cell, RefCell};
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use futures_util::future::join_all;
@@ -11,7 +13,9 @@ use serde_json::{Value, json};
 use stanchion_testkit::{eventually, http_client, in_repository};
 use tokio::sync::{RwLock, RwLockReadGuard};
 
+use self::new_features::NewFeatures;
 use super::release::Release;
+use super::script::Variables;
 use super::shop::{Shop, THIS_BUILD, serve, stop};
 use crate::process::{DEADLINE, succeed};
 use crate::server::{Fetch as _, Server, id_of};
@@ -40,8 +44,18 @@ async fn slow_an_upgrade_and_a_rollback_fail_no_request_and_lose_no_write() {
         fleet.hand_over(3, 0, 1).await;
         fleet.hand_over(4, 1, 0).await;
         fleet.replace(0, &new).await;
+        let mut features = NewFeatures::start_using(&fleet.shop, &*fleet.first().await, &new).await;
+
         fleet.replace(1, &old).await;
         fleet.replace(0, &old).await;
+        features.check_after_rollback(&*fleet.first().await).await;
+        fleet.hand_over(5, 0, 1).await;
+
+        fleet.replace(1, &new).await;
+        fleet.replace(0, &new).await;
+        features
+            .check_after_second_upgrade(&*fleet.first().await)
+            .await;
     };
     fleet.check_under_load(Box::pin(rollout), &new).await;
 }
@@ -52,18 +66,20 @@ async fn slow_an_upgrade_and_a_rollback_on_sqlite_lose_no_write() {
     let [old, new] = binaries();
     let fleet = Fleet::start(Site::new(), &old, 1).await;
     let rollout = async {
-        for (round, binary) in [(1, &new), (2, &old)] {
-            let server = fleet.servers[0].read().await;
-            let mut variables = fleet.shop.fill(&server, round).await;
-            // The customers' requests are still arriving, and the next server migrates by itself.
-            stop(&server).await;
-            let next = start_server(&fleet.shop, 0, binary, &server.key).await;
-            drop(server);
-            *fleet.servers[0].write().await = next;
-            fleet.wait_for_orders().await;
-            let server = fleet.servers[0].read().await;
-            fleet.shop.run("finish.txt", &server, &mut variables).await;
-        }
+        let mut variables = fleet.shop.fill(&*fleet.first().await, 1).await;
+        fleet.restart(&new).await;
+        fleet.finish(&mut variables).await;
+        let mut features = NewFeatures::start_using(&fleet.shop, &*fleet.first().await, &new).await;
+
+        let mut variables = fleet.shop.fill(&*fleet.first().await, 2).await;
+        fleet.restart(&old).await;
+        fleet.finish(&mut variables).await;
+        features.check_after_rollback(&*fleet.first().await).await;
+
+        fleet.restart(&new).await;
+        features
+            .check_after_second_upgrade(&*fleet.first().await)
+            .await;
     };
     fleet.check_under_load(Box::pin(rollout), &new).await;
     assert!(fleet.retries.get() > 0, "no request has met a restart");
@@ -135,6 +151,10 @@ impl Fleet {
         }
     }
 
+    async fn first(&self) -> RwLockReadGuard<'_, Server> {
+        self.servers[0].read().await
+    }
+
     /// Returns the server whose turn it is, or the next one while that is being replaced.
     async fn server(&self, turn: usize) -> RwLockReadGuard<'_, Server> {
         let size = self.servers.len();
@@ -189,6 +209,16 @@ impl Fleet {
         self.wait_for_orders().await;
     }
 
+    /// Replaces the only server while the customers' requests are still arriving. The next one migrates by itself.
+    async fn restart(&self, binary: &Path) {
+        let server = self.first().await;
+        stop(&server).await;
+        let next = start_server(&self.shop, 0, binary, &server.key).await;
+        drop(server);
+        *self.servers[0].write().await = next;
+        self.wait_for_orders().await;
+    }
+
     async fn wait_for_orders(&self) {
         let orders = self.orders.borrow().len();
         eventually("more orders", DEADLINE, || async {
@@ -205,10 +235,16 @@ impl Fleet {
         self.shop.run("finish.txt", &to, &mut variables).await;
     }
 
+    async fn finish(&self, variables: &mut Variables) {
+        let server = self.first().await;
+        self.shop.run("finish.txt", &server, variables).await;
+    }
+
     /// Creates a product, sends its page back, sells it with a bag, and enqueues a receipt.
     async fn order(&self) {
         let sku = format!("ITEM-{}", self.requests.get());
-        let item = product(&sku, 1);
+        // One unit is the shop's safety stock.
+        let item = product(&sku, 2);
         let created = self.send(Method::POST, "/v1/products", item).await;
         let path = format!("/v1/products/{}", id_of(&created));
         let page = self.send(Method::GET, &path, Value::Null).await;
@@ -235,10 +271,13 @@ impl Fleet {
             self.retries.get()
         );
         let server = self.server(0).await;
-        assert_eq!(
-            server.get("/v1/stock/BAG").await["on_hand"],
-            BAGS - orders.len()
-        );
+        let bags = server.get("/v1/stock/BAG").await;
+        assert_eq!(bags["on_hand"], BAGS - orders.len());
+        // The reports count each order once, whichever release has taken it.
+        let report = format!("/v1/reports/sales?product={}", id_of(&bags["product"]));
+        server
+            .until(&report, |sales| sales["sold"] == orders.len())
+            .await;
         for order in &orders {
             server.get(&format!("/v1/products/{}", order.product)).await;
             let reservation = server
@@ -254,8 +293,17 @@ impl Fleet {
 
         let url = format!("{}/events", self.shop.receiver);
         eventually("an event for every product", DEADLINE, || async {
-            let events = http_client().get(&url).read_text().await;
-            orders.iter().all(|order| events.contains(&order.product))
+            let events = http_client().get(&url).read_json().await;
+            let created: HashSet<&str> = events
+                .as_array()
+                .expect("events")
+                .iter()
+                .filter(|event| event["type"] == "product.created")
+                .filter_map(|event| event["subject"].as_str())
+                .collect();
+            orders
+                .iter()
+                .all(|order| created.contains(order.product.as_str()))
         })
         .await;
     }

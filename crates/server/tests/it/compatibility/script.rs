@@ -81,7 +81,7 @@ impl Exchange {
         for line in rest.lines() {
             match split_word(line) {
                 ("Content-Type:", value) => content_type = value,
-                (name @ ("If-Match:" | "Idempotency-Key:"), value) => {
+                (name @ ("If-Match:" | "Idempotency-Key:" | "Action-Key:"), value) => {
                     request = request.header(name.trim_end_matches(':'), value);
                 }
                 ("png", shade) => {
