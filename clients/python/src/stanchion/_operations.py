@@ -433,6 +433,13 @@ class Operations(Transport):
         seconds, and ends after five minutes. A second request replaces the fault and extends the traffic without a gap."""
         return cast("None", self._send(Route("PUT", "/v1/drill", "never", "json", body=body), options))
 
+    def create_first_owner(self, body: types.FirstOwnerInput, **options: Unpack[RequestOptions]) -> types.Session:
+        """Create the first owner (`POST /v1/first-owner`).
+
+        This needs the link that `stanchion serve` prints to a terminal while the database has no people and no API keys, and starts
+        a session. Only the process that has printed the link accepts it. Once there is a person or an API key, every link gets 404."""
+        return cast("types.Session", self._send(Route("POST", "/v1/first-owner", "never", "json", body=body), options))
+
     def get_image(self, id: str, **options: Unpack[RequestOptions]) -> types.Image:
         """Get a product image (`GET /v1/images/{id}`).
 
@@ -3025,6 +3032,13 @@ class AsyncOperations(AsyncTransport):
         The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has run without a fault for 40
         seconds, and ends after five minutes. A second request replaces the fault and extends the traffic without a gap."""
         return cast("None", await self._send(Route("PUT", "/v1/drill", "never", "json", body=body), options))
+
+    async def create_first_owner(self, body: types.FirstOwnerInput, **options: Unpack[RequestOptions]) -> types.Session:
+        """Create the first owner (`POST /v1/first-owner`).
+
+        This needs the link that `stanchion serve` prints to a terminal while the database has no people and no API keys, and starts
+        a session. Only the process that has printed the link accepts it. Once there is a person or an API key, every link gets 404."""
+        return cast("types.Session", await self._send(Route("POST", "/v1/first-owner", "never", "json", body=body), options))
 
     async def get_image(self, id: str, **options: Unpack[RequestOptions]) -> types.Image:
         """Get a product image (`GET /v1/images/{id}`).

@@ -1260,6 +1260,29 @@ class FieldProblem(TypedDict):
     """
 
 
+class FirstOwnerInput(TypedDict):
+    """
+    The first owner, and the link that allows creating them.
+    """
+
+    token: str
+    """
+    The link's token.
+    """
+    name: str
+    """
+    Name, without control characters.
+    """
+    email: str
+    """
+    Email address with which the owner signs in.
+    """
+    new_password: str
+    """
+    The owner's password.
+    """
+
+
 class FormerSku(TypedDict):
     """
     An earlier SKU of a variant, under which its history continues.

@@ -351,6 +351,16 @@ export class Operations extends Transport {
   }
 
   /**
+   * Create the first owner (`POST /v1/first-owner`).
+   *
+   * This needs the link that `stanchion serve` prints to a terminal while the database has no people and no API keys, and starts a
+   * session. Only the process that has printed the link accepts it. Once there is a person or an API key, every link gets 404.
+   */
+  createFirstOwner(body: schema.FirstOwnerInput, options?: RequestOptions): Promise<schema.Session> {
+    return this.send({ method: "POST", path: `/v1/first-owner`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
    * Get a product image (`GET /v1/images/{id}`).
    *
    * Callers without `catalog:write` see only the images of public products, and none that shows only disabled variants. `renditions`
