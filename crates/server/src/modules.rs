@@ -30,6 +30,9 @@ use tokio::sync::watch;
 
 use crate::config::Config;
 
+/// The document that [`api`] generates, as a test checks. Generating it again would be a large part of a server's start.
+const OPENAPI: &str = include_str!("../../../docs/openapi.json");
+
 /// Migrations of all crates. Later ones depend on earlier ones.
 pub const MIGRATIONS: [Migrations; 10] = [
     stanchion_store::MIGRATIONS,
@@ -146,7 +149,6 @@ impl Modules {
     /// # Errors
     /// A setting that cannot be used, and errors of the database.
     pub async fn open(host: &Host, config: &Config, startup: Startup) -> anyhow::Result<Self> {
-        let openapi = api(None).openapi();
         let jobs = Arc::new(JobsApi::new(
             host,
             &config.jobs,
@@ -154,7 +156,7 @@ impl Modules {
             startup.link_trace,
         ));
         let settings = ShopSettings {
-            format: openapi.clone(),
+            format: OPENAPI.to_owned(),
             ..config.shop()
         };
         let shop = Shop::open(host, settings)?;
@@ -199,7 +201,7 @@ impl Modules {
             merchant: Arc::new(merchant),
             limits: Arc::new(limits),
             events: Arc::new(events),
-            ops: Arc::new(Ops::new(host, auth, openapi, ops)),
+            ops: Arc::new(Ops::new(host, auth, OPENAPI.to_owned(), ops)),
             console: Arc::new(console),
         })
     }
