@@ -325,10 +325,10 @@ async fn only_a_demo_allows_webhooks_to_loopback() {
     let directory = TempDir::new().unwrap();
     let demo = Server::demo(directory.path()).await;
     for url in [&hook.url, &hook.url.replace("127.0.0.1", "localhost")] {
-        demo.put(ERP, input(url, "job.dead")).await;
+        demo.put(ERP, input(url, "product.deleted")).await;
         assert_eq!(action(&demo, "test", Value::Null).await["status"], 204);
     }
-    let private = input("http://10.0.0.1/", "job.dead");
+    let private = input("http://10.0.0.1/", "product.deleted");
     assert_eq!(demo.call(Method::PUT, ERP, &private).await.0, 422);
     let images = format!("/v1/products/{}/images", demo.product("A").await);
     let download = json!({"url": hook.url});
@@ -337,7 +337,7 @@ async fn only_a_demo_allows_webhooks_to_loopback() {
     assert_contains(&problem.to_string(), "not public");
 
     let own = format!("{}/demo/webhook", demo.base);
-    demo.put(ERP, input(&own, "job.dead")).await;
+    demo.put(ERP, input(&own, "product.deleted")).await;
     assert_eq!(
         action(&demo, "test", Value::Null).await["response"],
         "received"
@@ -353,7 +353,7 @@ async fn only_a_demo_allows_webhooks_to_loopback() {
     assert_eq!(problem["errors"][0]["pointer"], "/url");
 
     // The permission belongs to the flag, and not to the database or to the webhooks that a demo has stored.
-    let loopback = input(&hook.url, "job.dead");
+    let loopback = input(&hook.url, "product.deleted");
     demo.put(ERP, loopback.clone()).await;
     demo.stop().await;
     let plain = Server::with_key(serve(directory.path())).await;
