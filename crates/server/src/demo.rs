@@ -255,10 +255,11 @@ impl Properties {
         drawn
     }
 
-    /// Changes the maker until the name is not among the `taken` ones, and adds it to them.
+    /// Changes the maker until the name is not among the `taken` ones, and adds it to them. The color does not count, because two
+    /// colors of the same bowl should not have different prices.
     fn avoid(&mut self, taken: &mut HashSet<String>) {
         let mut makers = VOCABULARY.makers.iter().rev();
-        while !taken.insert(self.name())
+        while !taken.insert(Self { color: "", ..*self }.name())
             && let Some(&maker) = makers.next()
         {
             self.maker = maker;

@@ -340,14 +340,19 @@ enum Fate {
     Sold { left: i64, backorder_limit: i64 },
 }
 
-/// Adds 20 to 219 units of each SKU that has no stock movement yet.
+/// Adds 6 to 20 units of each SKU that has no stock movement yet, or 20 to 219 if drills buy it.
 async fn add_stock(shop: &Shop, variants: &[(&Product, &Variant)]) -> Result<(), ShopError> {
     let amounts = Entropy::seeded(demo::SEED);
     let stocked = variants
         .iter()
         .enumerate()
         .map(|(index, (product, variant))| {
-            let delivered = 20 + i64::try_from(amounts.below(200)).unwrap_or_default();
+            let delivered = if is_for_drills(product) {
+                20 + amounts.below(200)
+            } else {
+                6 + amounts.below(15)
+            };
+            let delivered = i64::try_from(delivered).unwrap_or_default();
             let fate = fate(index, product, delivered);
             shop.retry_while_busy(move || stock_sku(shop.stock(), &variant.sku, delivered, fate))
         });
