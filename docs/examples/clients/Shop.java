@@ -21,13 +21,13 @@ public class Shop {
         var tent = new ProductInput().sku("TENT-1").name("Tent").categories(List.of("camping")).status(ProductStatus.PRODUCT_STATUS_ACTIVE)
                 .regularPrice(14900L).currency("EUR")
                 .attributes(Map.of("sleeping places", 2, "kg", 2.5, "vented", true, "poles", List.of("long", 1)));
-        var created = catalog.createProductWithHttpInfo(tent, null);
+        var created = catalog.createProductWithHttpInfo(tent, null, null);
         var product = created.getData();
         var variant = product.getVariants().get(0);
         System.out.println("created " + variant.getSku());
 
         var patch = new ProductPatch().regularPrice(12900L).putAttributesItem("color", "moss");
-        var patched = catalog.updateProduct(product.getSlug(), created.getHeaders().get("etag").get(0), patch);
+        var patched = catalog.updateProduct(product.getSlug(), created.getHeaders().get("etag").get(0), null, patch);
         var price = patched.getVariants().get(0).getPrice();
         System.out.println("patched " + price.getAmount() + " " + price.getCurrency());
 

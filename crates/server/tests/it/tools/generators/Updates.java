@@ -67,13 +67,13 @@ public class Updates {
                                'attributes': {'kg': 2.5}, 'private_attributes': {'shelf': 7}}]}""");
         var variant = UUID.fromString(leaves(product).get("/variants/0/id"));
         var images = new ImagesApi(client);
-        var image = images.createImage("tent", "A tent", null, variant, new File(System.getenv("IMAGE"))).getImageId();
-        check("update_image", "/v1/images/" + image, () -> images.updateImage(image, new ImagePatch().alt("Green")), "/alt");
+        var image = images.createImage("tent", "A tent", null, variant, null, new File(System.getenv("IMAGE"))).getImageId();
+        check("update_image", "/v1/images/" + image, () -> images.updateImage(image, null, new ImagePatch().alt("Green")), "/alt");
 
         var page = "/v1/products/tent";
-        check("put_product", page, () -> catalog.putProduct("tent", "*", new ProductPatch().name("Dome")), "/name");
+        check("put_product", page, () -> catalog.putProduct("tent", "*", new ProductPatch().name("Dome"), null), "/name");
         var patch = new ProductPatch().addVariantsItem(new VariantPatch().sku("TENT").cost(400L));
-        check("update_product", page, () -> catalog.updateProduct("tent", "*", patch), "/variants/0/cost");
+        check("update_product", page, () -> catalog.updateProduct("tent", "*", null, patch), "/variants/0/cost");
         check("put_variant", page, () -> catalog.putVariant(variant, "*", new VariantPatch().cost(500L), null), "/variants/0/cost");
         check("update_variant", page, () -> catalog.updateVariant(variant, "*", null, new VariantPatch().cost(600L)), "/variants/0/cost");
 
@@ -87,7 +87,7 @@ public class Updates {
         check("put_market", "/v1/markets/ch", () -> catalog.putMarket("ch", new MarketInput().rate("0.95"), null, "*"), "/rate");
 
         send("PUT", "/v1/locales/fr", "{'status': 'public', 'labels': {'size': {'label': 'Taile', 'values': {'Small': 'Petit'}}}}");
-        var labels = new LocaleInput().putLabelsItem("size", new LabelGroupInput().label("Taille"));
+        var labels = new LocaleInput().putLabelsItem("size", new LabelGroupChange().label("Taille"));
         check("put_locale", "/v1/locales/fr", () -> catalog.putLocale("fr", labels, "*"), "/labels/size/label");
 
         send("PUT", "/v1/search/synonyms", "{'groups': [['tent', 'shelter']]}");
@@ -99,6 +99,8 @@ public class Updates {
         var stock = new StockApi(client);
         var settings = new StockSettings().lowStock(3L);
         check("put_stock_settings", "/v1/stock-settings", () -> stock.putStockSettings(settings), "/low_stock");
+        var reports = new ReportSettings().timeZone("Europe/Berlin");
+        check("put_report_settings", "/v1/reports/settings", () -> stock.putReportSettings(reports), "/time_zone");
 
         send("PUT", "/v1/locations/berlin", "{'name': 'Berlin', 'priority': 7, 'sellable': false}");
         check("put_location", "/v1/locations/berlin", () -> stock.putLocation("berlin", new LocationInput().name("Mitte")), "/name");
