@@ -8,13 +8,14 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::{Process, assert_contains};
 
-/// Variables that say where tools and data are. All others could change what a process does.
-const INHERITED: [&str; 9] = [
+/// Variables that say where tools and data are, and how large the tests are. All others could change what a process does.
+const INHERITED: [&str; 10] = [
     "HOME",
     "JAVA_HOME",
     "LD_LIBRARY_PATH",
     "PATH",
     "STANCHION_DATA",
+    "STANCHION_LARGE_TESTS",
     "STANCHION_POSTGRES_BIN",
     "STANCHION_TEST_POSTGRES",
     "STANCHION_TOOLS",

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod assertions;
+mod both_databases;
 mod broker;
 mod certificate;
 mod cloud;
@@ -22,12 +23,14 @@ mod redis;
 pub mod relevance;
 mod repository;
 mod server;
+mod size;
 mod sqlite;
 mod time_zone;
 mod timeouts;
 mod waiting;
 
 pub use assertions::{assert_contains, assert_lacks};
+pub use both_databases::{DatabaseKind, Fixture, TestDatabase, fixture};
 pub use broker::{Broker, BrokerKind, BrokerOptions};
 pub use certificate::Certificate;
 pub use cloud::{Azure, S3};
@@ -48,6 +51,7 @@ pub use proxy::{Direction, Proxy};
 pub use redis::{Redis, RedisCluster, RedisOptions, Sentinels, SentinelsOptions};
 pub use repository::in_repository;
 pub use server::Server;
+pub use size::small_or_large;
 pub use sqlite::SqliteFile;
 pub use stanchion_kernel::{Clock, ManualClock};
 pub use tempfile::TempDir;

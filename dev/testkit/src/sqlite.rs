@@ -1,8 +1,14 @@
+use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
 
 use rusqlite::Connection;
 use rusqlite::config::DbConfig;
 use tempfile::TempDir;
+use tokio::sync::OnceCell;
+
+/// Contents of the templates that this process has created, by name.
+static TEMPLATES: Mutex<BTreeMap<String, Arc<OnceCell<Vec<u8>>>>> = Mutex::new(BTreeMap::new());
 
 /// The SQLite database of one test. Its first connection creates the file, and dropping this value deletes it.
 #[derive(Debug)]
@@ -16,6 +22,36 @@ impl SqliteFile {
     pub fn temporary() -> Self {
         crate::environment::raise_open_files();
         Self(TempDir::new().expect("a temporary directory"))
+    }
+
+    /// Creates a file as a copy of `template`. The first call for a template in a process creates it: `migrate` gets the URL of an empty
+    /// database and creates the tables.
+    ///
+    /// # Panics
+    /// If `migrate` panics or the file cannot be written.
+    pub async fn copy_of<Fut: Future<Output = ()>>(
+        template: &str,
+        migrate: impl FnOnce(String) -> Fut,
+    ) -> Self {
+        let cell = {
+            let mut templates = TEMPLATES.lock().expect("no panic under this lock");
+            Arc::clone(templates.entry(template.to_owned()).or_default())
+        };
+        let create = async || {
+            let source = Self::temporary();
+            migrate(source.url()).await;
+            // The store closes its connections in the background, so the tables can still be in the write-ahead log.
+            let is_busy =
+                source
+                    .connect()
+                    .query_one("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0));
+            assert_eq!(is_busy, Ok(false), "`migrate` has left a transaction open");
+            std::fs::read(source.path()).expect("a migrated file")
+        };
+        let bytes = cell.get_or_init(create).await;
+        let copy = Self::temporary();
+        std::fs::write(copy.path(), bytes).expect("a writable directory");
+        copy
     }
 
     /// Path of the file.
