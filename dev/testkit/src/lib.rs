@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod api_client;
 mod assertions;
 mod both_databases;
 mod broker;
@@ -22,6 +23,7 @@ mod proxy;
 mod redis;
 pub mod relevance;
 mod repository;
+mod responses;
 mod server;
 mod size;
 mod sqlite;
@@ -29,6 +31,7 @@ mod time_zone;
 mod timeouts;
 mod waiting;
 
+pub use api_client::ApiClient;
 pub use assertions::{assert_contains, assert_lacks};
 pub use both_databases::{DatabaseKind, Fixture, TestDatabase, fixture};
 pub use broker::{Broker, BrokerKind, BrokerOptions};
@@ -50,6 +53,7 @@ pub use process::{Process, Running};
 pub use proxy::{Direction, Proxy};
 pub use redis::{Redis, RedisCluster, RedisOptions, Sentinels, SentinelsOptions};
 pub use repository::in_repository;
+pub use responses::{Fetch, Pending, id_of, problem};
 pub use server::Server;
 pub use size::small_or_large;
 pub use sqlite::SqliteFile;

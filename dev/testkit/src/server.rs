@@ -1,8 +1,9 @@
+use std::ops::Deref;
 use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::{Process, Running};
+use crate::{ApiClient, Process, Running};
 
 /// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once on two busy cores.
 const DEADLINE: Duration = Duration::from_mins(4);
@@ -14,8 +15,16 @@ const DEADLINE: Duration = Duration::from_mins(4);
 pub struct Server {
     /// The process, for its output and for signals.
     pub running: Running,
-    /// URL of the API, such as `http://127.0.0.1:8080`.
-    pub base: String,
+    /// Client for the API. It starts without an API key.
+    pub client: ApiClient,
+}
+
+impl Deref for Server {
+    type Target = ApiClient;
+
+    fn deref(&self) -> &ApiClient {
+        &self.client
+    }
 }
 
 impl Server {
@@ -33,7 +42,8 @@ impl Server {
         let greeting = stdout.lines().find(|line| line.contains("Stanchion "));
         let base = greeting.and_then(|line| line.rsplit(' ').next());
         let base = base.expect("a URL").replace("0.0.0.0", "127.0.0.1");
-        Self { running, base }
+        let client = ApiClient::new(&base);
+        Self { running, client }
     }
 
     /// Creates an API key with comma-separated `scopes`, and returns its secret. `process` is the binary with its database settings and
