@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use reqwest::{Method, StatusCode};
 use stanchion_kernel::Uuid;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, eventually, on_both_databases, problem};
 use stanchion_web::auth::{Access, ApiKey, NameSet, Scope, ScopeSet};
 use stanchion_web::keys::NewKey;
 
-use crate::world::{Fetch as _, Options, SOON, World, problem};
+use crate::world::{Options, SOON, World};
 
 /// Routes that need no credentials.
 const OPEN: [&str; 16] = [
@@ -173,7 +173,7 @@ async fn open_routes_ignore_credentials() {
     {
         let path = concrete(&route.path);
         let response = world
-            .get(&path)
+            .visit(&path)
             .header("accept", "text/html")
             .bearer_auth("garbage")
             .fetch()
@@ -189,14 +189,14 @@ async fn open_routes_ignore_credentials() {
 #[tokio::test]
 async fn invalid_credentials_are_rejected_even_if_none_are_required() {
     let world = World::start().await;
-    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/v1/products").status().await, StatusCode::OK);
     for field in [
         "Bearer garbage",
         "Basic dXNlcjpwYXNz",
         "Bearer",
         "Bearer a, b",
     ] {
-        let request = world.get("/v1/products").header("authorization", field);
+        let request = world.visit("/v1/products").header("authorization", field);
         problem(request.fetch().await, "unauthenticated").await;
     }
     let reader = world.key(&[Scope::CatalogRead]).await;
@@ -227,7 +227,7 @@ async fn a_key_without_the_scope_can_read_everything_that_is_public() {
 #[tokio::test]
 async fn metrics_require_a_key_on_a_public_address() {
     let world = World::with_http(|http| http.listen = "0.0.0.0:8080".parse().unwrap()).await;
-    problem(world.get("/metrics").fetch().await, "unauthenticated").await;
+    problem(world.visit("/metrics").fetch().await, "unauthenticated").await;
     for (scope, expected) in [
         (Scope::Ops, StatusCode::FORBIDDEN),
         (Scope::MetricsRead, StatusCode::OK),
@@ -249,12 +249,12 @@ async fn metrics_on_loopback_require_a_key_only_through_a_proxy() {
         ("forwarded", "for=203.0.113.7"),
         ("via", "1.1 proxy"),
     ] {
-        let anonymous = world.get("/metrics").header(name, value);
+        let anonymous = world.visit("/metrics").header(name, value);
         assert_eq!(anonymous.status().await, 401, "{name}");
         let with_key = world.get_as(&key, "/metrics").header(name, value);
         assert_eq!(with_key.status().await, 200, "{name}");
     }
-    assert_eq!(world.get("/metrics").status().await, 200);
+    assert_eq!(world.visit("/metrics").status().await, 200);
 }
 
 on_both_databases! { a_revoked_key_is_rejected_immediately }

@@ -2,16 +2,20 @@
 
 use std::time::Duration;
 
-use reqwest::{Method, RequestBuilder, StatusCode};
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_guard::{self as guard, Effect, Mitigation, Origin, Switch};
 use stanchion_store::query::Query;
-use stanchion_testkit::{assert_contains, assert_lacks, eventually, hold};
+use stanchion_testkit::{
+    DatabaseKind, Fetch as _, Fixture as _, Pending as _, assert_contains, assert_lacks,
+    eventually, hold, id_of, on_both_databases,
+};
 use stanchion_web::audit::{self, Action, Actor, AuditLogSection, Entry};
 use stanchion_web::auth::Scope;
 
 use crate::markets::put_market;
-use crate::world::{Fetch as _, FromWorld, Pending as _, SOON, World, each, id_of, on};
+use crate::shop::Shop;
+use crate::world::{SOON, each};
 
 on_both_databases! {
     an_entry_says_who_changed_a_key_and_from_where
@@ -27,73 +31,31 @@ on_both_databases! {
 const HIDE_LOG: &str = "ALTER TABLE stanchion_web.audit_log RENAME COLUMN details TO hidden";
 const SHOW_LOG: &str = "ALTER TABLE stanchion_web.audit_log RENAME COLUMN hidden TO details";
 
-struct Shop {
-    world: World,
-    key: String,
-    /// Id of the entry that says that `key` was created.
-    start: String,
+async fn read_page(shop: &Shop, query: &str) -> Value {
+    shop.get(&format!("/v1/audit-log?{query}")).await
 }
 
-impl FromWorld for Shop {
-    async fn from_world(world: World) -> Self {
-        let key = world.key(&Scope::ALL).await;
-        let page = world.get_as(&key, "/v1/audit-log").fetch().ok().await;
-        let start = id_of(&page["items"][0]).to_owned();
-        Self { world, key, start }
-    }
+/// Returns the entries after the first one, which says that the shop's API key was created.
+async fn list_entries(shop: &Shop) -> Value {
+    let first = read_page(shop, "sort=oldest&limit=1").await;
+    let query = format!("sort=oldest&cursor={}", id_of(&first["items"][0]));
+    read_page(shop, &query).await["items"].take()
 }
 
-impl Shop {
-    fn request(&self, method: Method, path: &str, body: &Value) -> RequestBuilder {
-        let request = self.world.request(method, path).bearer_auth(&self.key);
-        if body.is_null() {
-            request
-        } else {
-            request.json(body)
-        }
-    }
+async fn own_actor(shop: &Shop) -> String {
+    format!("key:{}", id_of(&shop.get("/v1/keys/current").await))
+}
 
-    /// Sends a request that must succeed, and returns the body, or `null` without one.
-    async fn send(&self, method: Method, path: &str, body: Value) -> Value {
-        let response = self.request(method, path, &body).fetch().await;
-        let status = response.status();
-        let text = response.text().await.unwrap();
-        assert!(status.is_success(), "{path}: {status} {text}");
-        serde_json::from_str(&text).unwrap_or_default()
-    }
+fn start_tasks(shop: &Shop) {
+    let host = &shop.world.host;
+    host.audit_log
+        .start(&host.background, &AuditLogSection::default());
+}
 
-    async fn page(&self, query: &str) -> Value {
-        let path = format!("/v1/audit-log?{query}");
-        self.send(Method::GET, &path, Value::Null).await
-    }
-
-    /// Returns the entries since the start of the test, oldest first.
-    async fn entries(&self) -> Value {
-        let query = format!("sort=oldest&cursor={}", self.start);
-        self.page(&query).await["items"].take()
-    }
-
-    async fn actor(&self) -> String {
-        let current = self.send(Method::GET, "/v1/keys/current", Value::Null);
-        format!("key:{}", id_of(&current.await))
-    }
-
-    async fn execute(&self, sql: &'static str) {
-        let query = Query::new("test", sql);
-        query.execute(&self.world.store).await.unwrap();
-    }
-
-    fn start_tasks(&self) {
-        let host = &self.world.host;
-        host.audit_log
-            .start(&host.background, &AuditLogSection::default());
-    }
-
-    async fn wait_for_entries(&self, count: usize) -> Value {
-        let has_all = async || self.entries().await.as_array().unwrap().len() >= count;
-        eventually("the entries are written", SOON, has_all).await;
-        self.entries().await
-    }
+async fn wait_for_entries(shop: &Shop, count: usize) -> Value {
+    let has_all = async || list_entries(shop).await.as_array().unwrap().len() >= count;
+    eventually("the entries are written", SOON, has_all).await;
+    list_entries(shop).await
 }
 
 fn limit(burst: u64) -> Value {
@@ -106,17 +68,17 @@ fn webhook(url: &str) -> Value {
 
 async fn an_entry_says_who_changed_a_key_and_from_where(shop: Shop) {
     let new = json!({"name": "deploy", "scopes": ["ops"]});
-    let parent = shop.send(Method::POST, "/v1/keys", new).await;
+    let parent = shop.post("/v1/keys", new).await;
     let secret = parent["key"].as_str().unwrap();
     let new = json!({"name": "backdoor", "scopes": ["ops"]});
-    let child = shop.world.post_as(secret, "/v1/keys").json(&new);
+    let child = shop.post_as(secret, "/v1/keys").json(&new);
     let child = child.fetch().created().await;
     let revoke = format!("/v1/keys/{}?descendants=true", id_of(&parent));
-    shop.send(Method::DELETE, &revoke, Value::Null).await;
-    let again = shop.request(Method::DELETE, &revoke, &Value::Null);
+    shop.ok(Method::DELETE, &revoke, Value::Null).await;
+    let again = shop.request(Method::DELETE, &revoke);
     assert_eq!(again.status().await, StatusCode::NOT_FOUND);
 
-    let entries = shop.entries().await;
+    let entries = list_entries(&shop).await;
     let actions = json!(["key.created", "key.created", "key.revoked", "key.revoked"]);
     assert_eq!(each(&entries, "/action"), actions);
     let parent_id = format!("key:{}", id_of(&parent));
@@ -127,9 +89,9 @@ async fn an_entry_says_who_changed_a_key_and_from_where(shop: Shop) {
         "target": child_id, "target_name": "backdoor", "details": {"scopes": ["ops"]},
     });
     assert_eq!(entries[1], expected);
-    let of_child = shop.page(&format!("target={child_id}")).await;
+    let of_child = read_page(&shop, &format!("target={child_id}")).await;
     let revoked = &of_child["items"][0];
-    assert_eq!(revoked["actor"], shop.actor().await);
+    assert_eq!(revoked["actor"], own_actor(&shop).await);
     assert_eq!(revoked["target_name"], "backdoor");
     assert_eq!(revoked["details"], json!({"descendant_of": parent_id}));
     assert_lacks(&entries.to_string(), &secret[secret.len() - 20..]);
@@ -140,20 +102,20 @@ async fn limits_and_markets_are_recorded_unless_nothing_changes(shop: Shop) {
     let own = "/v1/limits/mails/override?key=abc";
     for (path, burst) in [(path, 7), (path, 8), (own, 20), (own, 30)] {
         for _repeated in 0..2 {
-            shop.send(Method::PUT, path, limit(burst)).await;
+            shop.put(path, limit(burst)).await;
         }
     }
-    shop.send(Method::DELETE, own, Value::Null).await;
-    shop.send(Method::DELETE, path, Value::Null).await;
+    shop.ok(Method::DELETE, own, Value::Null).await;
+    shop.ok(Method::DELETE, path, Value::Null).await;
     let currency = json!({"currency": "EUR"});
-    shop.send(Method::PUT, "/v1/shop", currency).await;
+    shop.put("/v1/shop", currency).await;
     for fields in [json!({"currency": "CHF"}), json!({"status": "public"})] {
         for _repeated in 0..2 {
-            put_market(&shop.world, &shop.key, "ch", fields.clone()).await;
+            put_market(&shop, "ch", fields.clone()).await;
         }
     }
 
-    let entries = shop.entries().await;
+    let entries = list_entries(&shop).await;
     let actions = json!([
         "limit.created",
         "limit.updated",
@@ -176,7 +138,7 @@ async fn limits_and_markets_are_recorded_unless_nothing_changes(shop: Shop) {
     let operator = shop.world.key(&[Scope::Ops]).await;
     let list = |query| {
         let path = format!("/v1/audit-log?{query}");
-        shop.world.get_as(&operator, &path).fetch()
+        shop.get_as(&operator, &path).fetch()
     };
     let hidden = list("action=market.updated").ok().await;
     assert_eq!(hidden["items"][0]["actor"], entries[7]["actor"]);
@@ -191,7 +153,7 @@ async fn webhooks_are_recorded_without_their_secrets(shop: Shop) {
         "https://erp.example/other-secret",
     ] {
         for _repeated in 0..2 {
-            shop.send(Method::PUT, path, webhook(url)).await;
+            shop.put(path, webhook(url)).await;
         }
     }
     let now = json!({"since": shop.world.store.clock().now()});
@@ -202,11 +164,11 @@ async fn webhooks_are_recorded_without_their_secrets(shop: Shop) {
         ("skip", Value::Null),
     ] {
         let path = format!("{path}/{verb}");
-        shop.send(Method::POST, &path, body).await;
+        shop.post(&path, body).await;
     }
-    shop.send(Method::DELETE, path, Value::Null).await;
+    shop.ok(Method::DELETE, path, Value::Null).await;
 
-    let entries = shop.entries().await;
+    let entries = list_entries(&shop).await;
     let actions = json!([
         "webhook.created",
         "webhook.updated",
@@ -228,7 +190,7 @@ async fn webhooks_are_recorded_without_their_secrets(shop: Shop) {
 
 async fn a_change_is_not_stored_without_its_entry(shop: Shop) {
     let currency = json!({"currency": "EUR"});
-    shop.send(Method::PUT, "/v1/shop", currency).await;
+    shop.put("/v1/shop", currency).await;
     let key = json!({"name": "new", "scopes": ["ops"]});
     let erp = webhook("https://erp.example/");
     let ada = json!({"email": "ada@shop.example", "name": "Ada", "role": "owner"});
@@ -239,31 +201,35 @@ async fn a_change_is_not_stored_without_its_entry(shop: Shop) {
         (Method::PUT, "/v1/markets/ch", json!({"currency": "CHF"})),
         (Method::PUT, "/v1/webhooks/erp", erp),
     ];
-    let own_key = shop.actor().await.replace("key:", "/v1/keys/");
+    let own_key = own_actor(&shop).await.replace("key:", "/v1/keys/");
     shop.execute(HIDE_LOG).await;
     for (method, path, body) in &changes {
-        let status = shop.request(method.clone(), path, body).status().await;
+        let status = shop.request(method.clone(), path).json(body).status().await;
         assert!(status.is_server_error(), "{path}: {status}");
     }
-    let revoke = shop.request(Method::DELETE, &own_key, &Value::Null);
+    let revoke = shop.request(Method::DELETE, &own_key);
     assert!(revoke.status().await.is_server_error());
     shop.execute(SHOW_LOG).await;
-    let people = shop.send(Method::GET, "/v1/people", Value::Null).await;
+    let people = shop.get("/v1/people").await;
     assert_eq!(people["items"], json!([]));
     assert_eq!(shop.world.keys.list(None, 10).await.unwrap().len(), 1);
     for (method, path, body) in changes {
-        shop.request(method, path, &body).fetch().created().await;
+        shop.request(method, path)
+            .json(&body)
+            .fetch()
+            .created()
+            .await;
     }
 }
 
 async fn switches_and_mitigations_work_without_the_log_and_are_recorded_later(shop: Shop) {
     shop.execute(HIDE_LOG).await;
     // Like two servers, which must not both copy a change.
-    shop.start_tasks();
-    shop.start_tasks();
+    start_tasks(&shop);
+    start_tasks(&shop);
     for _repeated in 0..2 {
         let off = json!({"enabled": false, "reason": "stocktaking"});
-        let result = shop.send(Method::PUT, "/v1/switches/imports", off).await;
+        let result = shop.put("/v1/switches/imports", off).await;
         assert_eq!(result["stored"], true);
     }
     let mitigation = Mitigation {
@@ -279,12 +245,12 @@ async fn switches_and_mitigations_work_without_the_log_and_are_recorded_later(sh
     let mitigations = &shop.world.guard.mitigations;
     let started = mitigations.apply(guard::Action::Start(mitigation), origin);
     let end = "/v1/mitigations/automatic";
-    shop.send(Method::DELETE, end, Value::Null).await;
+    shop.ok(Method::DELETE, end, Value::Null).await;
     shop.execute(SHOW_LOG).await;
 
     let all_copied = async || !mitigations.has_unaudited().await.unwrap();
     eventually("the changes are copied", SOON, all_copied).await;
-    let entries = shop.entries().await;
+    let entries = list_entries(&shop).await;
     let actions = json!([
         "switch.set",
         "switch.set",
@@ -292,7 +258,7 @@ async fn switches_and_mitigations_work_without_the_log_and_are_recorded_later(sh
         "mitigation.ended"
     ]);
     assert_eq!(each(&entries, "/action"), actions);
-    let actor = shop.actor().await;
+    let actor = own_actor(&shop).await;
     assert_eq!(
         each(&entries, "/actor"),
         json!([actor, actor, "investigator", actor])
@@ -330,13 +296,13 @@ async fn refusals_are_counted_in_one_entry_without_what_was_typed(shop: Shop) {
         .json(&forged);
     assert_eq!(link.status().await, StatusCode::NOT_FOUND);
 
-    shop.start_tasks();
-    let entries = shop.wait_for_entries(3).await;
+    start_tasks(&shop);
+    let entries = wait_for_entries(&shop, 3).await;
     assert_lacks(&entries.to_string(), "tulip");
     assert_lacks(&entries.to_string(), "my guess");
-    let sign_ins = shop.page("action=session.refused").await;
+    let sign_ins = read_page(&shop, "action=session.refused").await;
     assert_eq!(each(&sign_ins["items"], "/details/count"), json!([2]));
-    let requests = shop.page("action=request.refused").await;
+    let requests = read_page(&shop, "action=request.refused").await;
     let details = &requests["items"][0]["details"];
     assert_eq!(details["addresses"], json!({"127.0.0.1": 31}));
     let reader_id = entries[0]["target"].as_str().unwrap();
@@ -345,26 +311,26 @@ async fn refusals_are_counted_in_one_entry_without_what_was_typed(shop: Shop) {
     assert_eq!(details["routes"], routes);
 
     for _ in 0..2 {
-        let guess = world.get("/v1/keys");
+        let guess = world.visit("/v1/keys");
         assert_eq!(guess.status().await, StatusCode::UNAUTHORIZED);
     }
     hold("the refusals wait", Duration::from_millis(1_500)).await;
-    assert_eq!(shop.entries().await, entries);
+    assert_eq!(list_entries(&shop).await, entries);
     world.host.audit_log.flush_counts().await.unwrap();
-    let requests = shop.page("action=request.refused").await;
+    let requests = read_page(&shop, "action=request.refused").await;
     assert_eq!(each(&requests["items"], "/details/count"), json!([2, 31]));
 }
 
 async fn the_log_is_filtered_and_paged_in_both_directions(shop: Shop) {
     for name in ["a", "b", "c"] {
         let path = format!("/v1/limits/{name}");
-        shop.send(Method::PUT, &path, limit(7)).await;
+        shop.put(&path, limit(7)).await;
     }
-    shop.send(Method::DELETE, "/v1/limits/a", Value::Null).await;
-    let entries = shop.entries().await;
+    shop.ok(Method::DELETE, "/v1/limits/a", Value::Null).await;
+    let entries = list_entries(&shop).await;
     let time = |index: usize| entries[index]["occurred_at"].as_str().unwrap();
     let between = format!("since={}&until={}", time(1), time(3));
-    let actor = shop.actor().await;
+    let actor = own_actor(&shop).await;
     let all = format!("action=limit.*&actor={actor}&target=limit:b&{between}&sort=oldest");
     for (query, names) in [
         ("", json!(["a", "c", "b", "a", "test"])),
@@ -375,13 +341,13 @@ async fn the_log_is_filtered_and_paged_in_both_directions(shop: Shop) {
         (&between, json!(["c", "b"])),
         (&all, json!(["b"])),
     ] {
-        let page = shop.page(query).await;
+        let page = read_page(&shop, query).await;
         assert_eq!(each(&page["items"], "/target_name"), names, "{query}");
     }
     for (sort, rest) in [("newest", ["a", "test"]), ("oldest", ["c", "a"])] {
-        let first = shop.page(&format!("sort={sort}&limit=3")).await;
+        let first = read_page(&shop, &format!("sort={sort}&limit=3")).await;
         let cursor = first["next_cursor"].as_str().unwrap();
-        let last = shop.page(&format!("sort={sort}&cursor={cursor}")).await;
+        let last = read_page(&shop, &format!("sort={sort}&cursor={cursor}")).await;
         assert_eq!(each(&last["items"], "/target_name"), json!(rest));
         assert_eq!(last["next_cursor"], Value::Null);
     }
@@ -391,7 +357,7 @@ async fn the_log_is_filtered_and_paged_in_both_directions(shop: Shop) {
         ("cursor=first", "invalid-cursor"),
     ] {
         let path = format!("/v1/audit-log?{query}");
-        let request = shop.world.get_as(&shop.key, &path);
+        let request = shop.request(Method::GET, &path);
         request.fetch().refused(400, problem).await;
     }
     let routes = shop.world.routes.iter();
@@ -402,15 +368,15 @@ async fn the_log_is_filtered_and_paged_in_both_directions(shop: Shop) {
 async fn only_entries_older_than_the_retention_are_deleted(shop: Shop) {
     for (name, days) in [("old", 366), ("recent", 364)] {
         let path = format!("/v1/limits/{name}");
-        shop.send(Method::PUT, &path, limit(7)).await;
+        shop.put(&path, limit(7)).await;
         let sql = "UPDATE stanchion_web.audit_log SET occurred_at = occurred_at - $1 WHERE target_name = $2";
         let age = Query::new("test", sql)
             .bind_duration(Duration::from_hours(24 * days))
             .bind(name.to_owned());
         age.execute(&shop.world.store).await.unwrap();
     }
-    shop.start_tasks();
-    let names = async || each(&shop.page("").await["items"], "/target_name");
+    start_tasks(&shop);
+    let names = async || each(&read_page(&shop, "").await["items"], "/target_name");
     let is_pruned = async || names().await == json!(["recent", "test"]);
     eventually("the old entry is deleted", SOON, is_pruned).await;
 }
@@ -419,12 +385,12 @@ async fn only_entries_older_than_the_retention_are_deleted(shop: Shop) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_reader_misses_no_entry_that_commits_late_on_postgres() {
-    let shop: Shop = on(true).await;
+    let shop = Shop::on(DatabaseKind::Postgres).await;
     let store = &shop.world.store;
     let mut slow = store.begin().await.unwrap();
     let entry = Entry::new(Actor::command_line(), Action::SecretChanged);
     audit::record(&mut slow, entry).await.unwrap();
-    let second = shop.send(Method::PUT, "/v1/limits/mails", limit(7));
+    let second = shop.put("/v1/limits/mails", limit(7));
     let commit_late = async {
         let sql = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'";
         eventually("the second change waits", SOON, async || {
@@ -432,26 +398,26 @@ async fn a_reader_misses_no_entry_that_commits_late_on_postgres() {
             !waiting.unwrap().is_empty()
         })
         .await;
-        assert_eq!(shop.entries().await, json!([]));
+        assert_eq!(list_entries(&shop).await, json!([]));
         slow.commit().await.unwrap();
     };
     tokio::join!(second, commit_late);
-    let actions = each(&shop.entries().await, "/action");
+    let actions = each(&list_entries(&shop).await, "/action");
     assert_eq!(actions, json!(["secret.changed", "limit.created"]));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_switch_does_not_wait_for_a_writer_of_the_log_on_postgres() {
-    let shop: Shop = on(true).await;
-    shop.start_tasks();
+    let shop = Shop::on(DatabaseKind::Postgres).await;
+    start_tasks(&shop);
     let mut stuck = shop.world.store.begin().await.unwrap();
     let entry = Entry::new(Actor::command_line(), Action::SecretChanged);
     audit::record(&mut stuck, entry).await.unwrap();
     let off = json!({"enabled": false});
-    let result = shop.send(Method::PUT, "/v1/switches/imports", off).await;
+    let result = shop.put("/v1/switches/imports", off).await;
     assert_eq!(result["stored"], true);
     stuck.rollback().await.unwrap();
-    let entries = shop.wait_for_entries(1).await;
+    let entries = wait_for_entries(&shop, 1).await;
     assert_eq!(each(&entries, "/action"), json!(["switch.set"]));
 }

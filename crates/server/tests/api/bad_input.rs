@@ -2,10 +2,11 @@
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
 use crate::raw::Raw;
-use crate::world::{Fetch as _, Pending as _, World, header, problem, product};
+use crate::world::{World, header, product};
 
 async fn post(world: &World, key: &str, body: impl Into<reqwest::Body>) -> reqwest::Response {
     let request = world.post_as(key, "/v1/products");
@@ -161,7 +162,7 @@ const HOSTILE: [&str; 9] = [
 async fn ask(world: &World, list: &str, parameter: &str, value: &str) -> reqwest::Response {
     let url = world.url(&format!("/v1/{list}"));
     let url = reqwest::Url::parse_with_params(&url, [(parameter, value)]).unwrap();
-    world.client.get(url).fetch().await
+    world.http.get(url).fetch().await
 }
 
 on_both_databases! { hostile_queries_are_rejected_or_return_nothing }
@@ -170,7 +171,7 @@ async fn hostile_queries_are_rejected_or_return_nothing(world: World) {
     let key = world.key(&[Scope::CatalogWrite]).await;
     world.product(&key, "A", "active").await;
     for query in REFUSED {
-        let request = world.get(&format!("/v1/products?{query}"));
+        let request = world.visit(&format!("/v1/products?{query}"));
         problem(request.fetch().await, "bad-request").await;
     }
     let long = "A".repeat(5_000);
@@ -196,7 +197,7 @@ async fn hostile_queries_are_rejected_or_return_nothing(world: World) {
             assert!(page["items"].as_array().unwrap().len() <= 1);
         }
     }
-    let left: Value = world.get("/v1/products").read_json().await;
+    let left: Value = world.visit("/v1/products").read_json().await;
     assert_eq!(left["items"].as_array().unwrap().len(), 1);
 }
 
@@ -218,7 +219,7 @@ async fn invalid_ids_and_unknown_paths_are_not_found() {
         "/docs/../v1",
         "/metrics/",
     ] {
-        problem(world.get(path).fetch().await, "not-found").await;
+        problem(world.visit(path).fetch().await, "not-found").await;
     }
 }
 
@@ -240,7 +241,7 @@ async fn headers_cannot_be_injected_into_a_response() {
     let world = World::start().await;
     let id = "a%0d%0aset-cookie:x=1";
     let response = world
-        .get(&format!("/v1/products/{id}"))
+        .visit(&format!("/v1/products/{id}"))
         .header("x-request-id", "a b")
         .fetch()
         .await;
@@ -272,7 +273,7 @@ async fn invalid_http_closes_only_its_connection() {
     let smuggled = "POST /v1/products HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\ncontent-length: 6\r\n\r\nhello";
     let mut raw = Raw::open(world.address, smuggled).await;
     assert!(raw.rest().await.starts_with("HTTP/1.1 400"));
-    assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/healthz").status().await, StatusCode::OK);
 }
 
 #[tokio::test]

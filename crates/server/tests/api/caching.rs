@@ -10,13 +10,13 @@ use sqlx::{Connection as _, PgConnection};
 use stanchion_guard::{Class, ClientId};
 use stanchion_shop::{CachePolicy, ShopError};
 use stanchion_storefront::{CatalogCache, Freshness, ListKey, Source};
-use stanchion_testkit::{Postgres, Process, TempDir, eventually, free_port, hold};
+use stanchion_testkit::{Fetch as _, Process, TempDir, eventually, free_port, hold, problem};
 use stanchion_web::auth::Scope;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use crate::raw::Raw;
-use crate::world::{Fetch as _, Options, SOON, World, header, problem, product};
+use crate::world::{Options, SOON, World, header, migrated_postgres, product};
 
 const LIST: &str = "/v1/products";
 const STRICT: &str = "no-cache, stale-if-error=0";
@@ -41,7 +41,7 @@ fn is_stale(response: &Response) -> bool {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_load_keeps_its_slot_after_its_client_has_disconnected() {
-    let database = Postgres::shared().await.empty_database().await;
+    let database = migrated_postgres().await;
     let unknown = "/v1/products/01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57";
     for bytes in [1 << 20, 0] {
         let world = World::over(
@@ -74,7 +74,7 @@ async fn a_load_keeps_its_slot_after_its_client_has_disconnected() {
 async fn an_outdated_list_replaces_one_that_is_shed() {
     let world = World::with(options(|options| options.cache.list_ms = 0)).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
-    wait_for_hit(|| world.get(LIST)).await;
+    wait_for_hit(|| world.visit(LIST)).await;
     world.product(&writer, "NEW", "active").await;
     let mut hanging = Vec::new();
     for client in 0..1_000 {
@@ -85,17 +85,17 @@ async fn an_outdated_list_replaces_one_that_is_shed() {
         let mut slot = slot.boxed();
         hanging.push(((&mut slot).now_or_never(), slot));
     }
-    assert!(is_stale(&world.get(LIST).fetch().await));
-    let strict = world.get(LIST).header("cache-control", STRICT);
+    assert!(is_stale(&world.visit(LIST).fetch().await));
+    let strict = world.visit(LIST).header("cache-control", STRICT);
     problem(strict.fetch().await, "overloaded").await;
     problem(
-        world.get("/v1/products?sku=OTHER").fetch().await,
+        world.visit("/v1/products?sku=OTHER").fetch().await,
         "overloaded",
     )
     .await;
     drop(hanging);
     let is_current =
-        || async { world.get(LIST).read_json().await["items"][0]["variant"]["sku"] == "NEW" };
+        || async { world.visit(LIST).read_json().await["items"][0]["variant"]["sku"] == "NEW" };
     eventually("the list is loaded again", SOON, is_current).await;
 }
 
@@ -103,7 +103,7 @@ async fn an_outdated_list_replaces_one_that_is_shed() {
 async fn a_shopper_waits_only_briefly_for_a_slow_list_and_its_load_is_not_wasted() {
     let world = World::with(options(|options| options.cache.list_ms = 0)).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
-    wait_for_hit(|| world.get("/v1/categories")).await;
+    wait_for_hit(|| world.visit("/v1/categories")).await;
     // A load returns its number when the test lets it end.
     let loads = AtomicU32::new(0);
     let ends = Arc::new(Semaphore::new(1));
@@ -149,7 +149,7 @@ async fn a_shopper_waits_only_briefly_for_a_slow_list_and_its_load_is_not_wasted
 #[tokio::test]
 async fn a_caller_is_not_shed_with_the_load_of_another_one() {
     let world = World::start().await;
-    wait_for_hit(|| world.get("/v1/categories")).await;
+    wait_for_hit(|| world.visit("/v1/categories")).await;
     let shedder = &world.guard.shedder;
     let mut slots = Vec::new();
     for client in 0..shedder.load(Class::Lists).limit.unwrap() {
@@ -182,13 +182,13 @@ async fn a_caller_is_not_shed_with_the_load_of_another_one() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn stale_results_replace_neither_a_changed_product_nor_the_list_of_a_writer() {
-    let database = Postgres::shared().await.empty_database().await;
+    let database = migrated_postgres().await;
     let world = World::over(database.url(), options(|options| options.cache.list_ms = 0)).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let (lamp, _) = world.product(&writer, "A", "active").await;
     let lamp = format!("{LIST}/{}", lamp["id"].as_str().unwrap());
-    wait_for_hit(|| world.get(&lamp)).await;
-    wait_for_hit(|| world.get(LIST)).await;
+    wait_for_hit(|| world.visit(&lamp)).await;
+    wait_for_hit(|| world.visit(LIST)).await;
     wait_for_hit(|| world.get_as(&writer, LIST)).await;
     CatalogCache::purge(&world.store, None).await.unwrap();
     world.cache.catch_up().await;
@@ -197,8 +197,8 @@ async fn stale_results_replace_neither_a_changed_product_nor_the_list_of_a_write
         .await;
     for directive in ["max-age=0", "no-cache"] {
         let send = |request: RequestBuilder| request.header("cache-control", directive).fetch();
-        assert!(is_stale(&send(world.get(LIST)).await), "{directive}");
-        problem(send(world.get(&lamp)).await, "internal").await;
+        assert!(is_stale(&send(world.visit(LIST)).await), "{directive}");
+        problem(send(world.visit(&lamp)).await, "internal").await;
         problem(send(world.get_as(&writer, LIST)).await, "internal").await;
     }
 }
@@ -210,7 +210,7 @@ async fn the_policy_through_loads_every_product_of_an_import() {
     }))
     .await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
-    wait_for_hit(|| world.get(LIST)).await;
+    wait_for_hit(|| world.visit(LIST)).await;
     let lines = (0..500).map(|n| product(&format!("A{n}"), "active").to_string() + "\n");
     let import = world.post_as(&writer, "/v1/catalog/import");
     let import = import.header("content-type", "application/x-ndjson");
@@ -235,9 +235,9 @@ async fn lists_can_be_revalidated_and_are_private_with_credentials() {
     let world = World::with_http(|http| http.product_max_age_seconds = 60).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     for path in [LIST, "/v1/categories", "/v1/products?sku=A"] {
-        let first = world.get(path).fetch().await;
+        let first = world.visit(path).fetch().await;
         let again = world
-            .get(path)
+            .visit(path)
             .header("if-none-match", header(&first, "etag"));
         let again = again.fetch().await;
         assert_eq!(again.status(), 304, "{path}");
@@ -293,7 +293,7 @@ async fn nginx_shares_only_public_responses_and_serves_them_during_an_outage() {
     let directory = TempDir::new().unwrap();
     let port = free_port();
     let _nginx = nginx(&directory, &world, port);
-    let client = world.client.clone();
+    let client = world.http.clone();
     let get = || client.get(format!("http://127.0.0.1:{port}{LIST}"));
     let wait_for = async |state: &str, origin: &str, coding: &str| {
         let has_state = || async {

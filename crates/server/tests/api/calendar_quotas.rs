@@ -1,57 +1,34 @@
 //! Limits that allow a number of tokens in each day or month.
 
-use reqwest::{Method, Response, StatusCode};
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_kernel::Clock;
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, Pending as _, World, daily_quota, header, merged};
+use crate::shop::Shop;
+use crate::world::{World, daily_quota, header, merged};
 
-/// A server with an API key that manages and checks limits.
-pub(crate) struct Limits {
-    pub(crate) world: World,
-    key: String,
+const PLAN: &str = "/v1/limits/plan";
+
+pub(crate) async fn shop_for_limits(world: World) -> Shop {
+    Shop::with_scopes(world, &[Scope::LimitsAdmin, Scope::LimitsCheck]).await
 }
 
-impl FromWorld for Limits {
-    async fn from_world(world: World) -> Self {
-        let key = world.key(&[Scope::LimitsAdmin, Scope::LimitsCheck]).await;
-        Self { world, key }
-    }
+pub(crate) async fn decide(shop: &Shop, check: Value) -> Value {
+    shop.send(Method::POST, "/v1/limits/check", check)
+        .ok()
+        .await
 }
 
-impl Limits {
-    /// Sends a body to `/v1/limits/` followed by `path`.
-    pub(crate) async fn send(&self, method: Method, path: &str, body: &Value) -> Response {
-        let request = self.world.request(method, &format!("/v1/limits/{path}"));
-        request.bearer_auth(&self.key).json(body).fetch().await
+/// Counts how many of 12 checks the limit `plan` allows.
+async fn drain(shop: &Shop, key: &str) -> usize {
+    let mut allowed = 0;
+    for _ in 0..12 {
+        let decision = decide(shop, json!({"limit": "plan", "key": key})).await;
+        allowed += usize::from(decision["allowed"] == true);
     }
-
-    pub(crate) async fn put(&self, path: &str, body: &Value) -> Response {
-        self.send(Method::PUT, path, body).await
-    }
-
-    async fn get(&self, path: &str) -> Value {
-        self.world
-            .get_as(&self.key, &format!("/v1/limits{path}"))
-            .fetch()
-            .ok()
-            .await
-    }
-
-    pub(crate) async fn check(&self, body: Value) -> Value {
-        self.send(Method::POST, "check", &body).ok().await
-    }
-
-    /// Counts how many of 12 checks the limit `plan` allows.
-    async fn drain(&self, key: &str) -> usize {
-        let mut allowed = 0;
-        for _ in 0..12 {
-            let decision = self.check(json!({"limit": "plan", "key": key})).await;
-            allowed += usize::from(decision["allowed"] == true);
-        }
-        allowed
-    }
+    allowed
 }
 
 on_both_databases! {
@@ -63,13 +40,14 @@ on_both_databases! {
     a_quota_can_protect_a_route
 }
 
-async fn five_a_day_are_five_until_midnight(limits: Limits) {
-    limits.put("plan", &daily_quota(5)).created().await;
-    assert_eq!(limits.drain("ada").await, 5);
-    assert_eq!(limits.drain("bob").await, 5);
+async fn five_a_day_are_five_until_midnight(world: World) {
+    let shop = shop_for_limits(world).await;
+    shop.send(Method::PUT, PLAN, daily_quota(5)).created().await;
+    assert_eq!(drain(&shop, "ada").await, 5);
+    assert_eq!(drain(&shop, "bob").await, 5);
 
     // A token bucket would have the next token in less than five hours.
-    let denied = limits.check(json!({"limit": "plan", "key": "ada"})).await;
+    let denied = decide(&shop, json!({"limit": "plan", "key": "ada"})).await;
     let wait = denied["retry_after_seconds"].as_f64().unwrap();
     assert!((10.0..=12.0).contains(&(wait / 3_600.0)), "{denied}");
     assert_eq!(denied["reset_after_seconds"], wait);
@@ -77,7 +55,9 @@ async fn five_a_day_are_five_until_midnight(limits: Limits) {
     assert!((reset_at + 1) % 3_600 < 60, "not on the hour: {denied}");
 
     let check = json!({"limit": "plan", "key": "eve"});
-    let allowed = limits.send(Method::POST, "check?enforce", &check).await;
+    let allowed = shop
+        .send(Method::POST, "/v1/limits/check?enforce", check)
+        .await;
     assert_eq!(header(&allowed, "ratelimit-policy"), "\"plan\";q=5;w=86400");
     let state = header(&allowed, "ratelimit");
     let seconds: f64 = state
@@ -88,61 +68,75 @@ async fn five_a_day_are_five_until_midnight(limits: Limits) {
     assert!((seconds - wait).abs() < 60.0, "{state}");
 }
 
-async fn a_changed_number_or_override_keeps_what_was_used(limits: Limits) {
-    limits.put("plan", &daily_quota(5)).created().await;
-    assert_eq!(limits.drain("ada").await, 5);
+async fn a_changed_number_or_override_keeps_what_was_used(world: World) {
+    let shop = shop_for_limits(world).await;
+    shop.send(Method::PUT, PLAN, daily_quota(5)).created().await;
+    assert_eq!(drain(&shop, "ada").await, 5);
     for (tokens, allowed) in [(1, 0), (5, 0), (7, 2)] {
-        limits.put("plan", &json!({"burst": tokens})).ok().await;
-        assert_eq!(limits.drain("ada").await, allowed, "of {tokens}");
+        shop.send(Method::PUT, PLAN, json!({"burst": tokens}))
+            .ok()
+            .await;
+        assert_eq!(drain(&shop, "ada").await, allowed, "of {tokens}");
     }
 
-    let path = "plan/override?key=ada";
-    let stored = limits.put(path, &json!({"burst": 10})).await;
+    let path = "/v1/limits/plan/override?key=ada";
+    let stored = shop.send(Method::PUT, path, json!({"burst": 10})).await;
     assert_eq!(stored.status(), StatusCode::NO_CONTENT);
     assert_eq!(
-        [limits.drain("ada").await, limits.drain("bob").await],
+        [drain(&shop, "ada").await, drain(&shop, "bob").await],
         [3, 7]
     );
-    limits.send(Method::DELETE, path, &Value::Null).await;
-    assert_eq!(limits.get("/plan/bucket?key=ada").await["debt"], 3);
+    shop.send(Method::DELETE, path, Value::Null).await;
+    assert_eq!(shop.get("/v1/limits/plan/bucket?key=ada").await["debt"], 3);
 }
 
-async fn a_quota_is_shown_on_request_and_survives_being_sent_back(limits: Limits) {
+async fn a_quota_is_shown_on_request_and_survives_being_sent_back(world: World) {
+    let shop = shop_for_limits(world).await;
     let bucket = json!({"rate": {"tokens": 1, "period_seconds": 60}, "burst": 5});
-    limits.put("plan", &bucket).created().await;
+    shop.send(Method::PUT, PLAN, bucket).created().await;
     let quota = json!({"period": "month", "time_zone": "Europe/Berlin"});
-    let stored = limits
-        .put("plan", &json!({"burst": 10_007, "quota": quota}))
+    let stored = shop
+        .send(Method::PUT, PLAN, json!({"burst": 10_007, "quota": quota}))
         .ok()
         .await;
     assert_eq!(stored["quota"], quota);
     // This is the limit that release 0.2 sees.
-    let plain = limits.get("/plan").await;
+    let plain = shop.get(PLAN).await;
     assert_eq!(plain.get("quota"), None);
     assert_eq!(
         plain["rate"],
         json!({"tokens": 10_000, "period_seconds": 2_592_000})
     );
     assert_eq!(plain["durable"], true);
-    assert_eq!(limits.get("").await["items"][0], plain);
+    assert_eq!(shop.get("/v1/limits").await["items"][0], plain);
 
     let edited = merged(plain, &json!({"burst": 20}));
-    assert_eq!(limits.put("plan", &edited).ok().await.get("quota"), None);
-    let detailed = limits.get("/plan?details=true").await;
+    assert_eq!(
+        shop.send(Method::PUT, PLAN, edited).ok().await.get("quota"),
+        None
+    );
+    let detailed = shop.get("/v1/limits/plan?details=true").await;
     assert_eq!(
         [&detailed["quota"], &detailed["rate"]["tokens"]],
         [&quota, &json!(20)]
     );
-    assert_eq!(limits.get("?details=true").await["items"][0], detailed);
+    assert_eq!(
+        shop.get("/v1/limits?details=true").await["items"][0],
+        detailed
+    );
     // Release 0.2 ignores every parameter of these routes.
-    assert_eq!(limits.get("/plan?details=true&cache=1").await, detailed);
-    limits.put("plan", &detailed).ok().await;
+    assert_eq!(
+        shop.get("/v1/limits/plan?details=true&cache=1").await,
+        detailed
+    );
+    shop.send(Method::PUT, PLAN, detailed).ok().await;
 }
 
-async fn an_invalid_quota_changes_nothing(limits: Limits) {
+async fn an_invalid_quota_changes_nothing(world: World) {
+    let shop = shop_for_limits(world).await;
     let calendar = |period, zone| json!({"quota": {"period": period, "time_zone": zone}});
     let valid = merged(calendar("day", "UTC"), &json!({"burst": 5}));
-    let stored = limits.put("plan", &valid).created().await;
+    let stored = shop.send(Method::PUT, PLAN, valid).created().await;
     let faster = json!({"rate": {"tokens": 10, "period_seconds": 86_400}});
     for (change, pointer) in [
         (calendar("day", "Europe/Atlantis"), "/quota/time_zone"),
@@ -157,45 +151,58 @@ async fn an_invalid_quota_changes_nothing(limits: Limits) {
         (faster.clone(), "/rate"),
     ] {
         let body = merged(json!({"burst": 5}), &change);
-        limits.put("plan", &body).invalid_at(pointer).await;
+        shop.send(Method::PUT, PLAN, body).invalid_at(pointer).await;
     }
     let body = merged(json!({"burst": 5}), &faster);
-    limits
-        .put("plan/override?key=ada", &body)
-        .invalid_at("/rate")
-        .await;
-    assert_eq!(limits.get("/plan?details=true").await, stored);
+    shop.send(
+        Method::PUT,
+        "/v1/limits/plan/override?key=ada",
+        body.clone(),
+    )
+    .invalid_at("/rate")
+    .await;
+    assert_eq!(shop.get("/v1/limits/plan?details=true").await, stored);
 
     // A token bucket still needs its rate each time.
-    limits.put("bucket", &body).created().await;
-    for path in ["bucket", "bucket/override?key=ada"] {
-        limits
-            .put(path, &json!({"burst": 5}))
+    shop.send(Method::PUT, "/v1/limits/bucket", body)
+        .created()
+        .await;
+    for path in ["/v1/limits/bucket", "/v1/limits/bucket/override?key=ada"] {
+        shop.send(Method::PUT, path, json!({"burst": 5}))
             .invalid_at("/rate")
             .await;
     }
 }
 
-async fn postpaid_costs_refunds_and_resets_count_toward_a_quota(limits: Limits) {
-    limits.put("plan", &daily_quota(5)).created().await;
+async fn postpaid_costs_refunds_and_resets_count_toward_a_quota(world: World) {
+    let shop = shop_for_limits(world).await;
+    shop.send(Method::PUT, PLAN, daily_quota(5)).created().await;
     let postpaid = |cost| json!({"limit": "plan", "key": "ada", "cost": cost, "postpaid": true});
-    assert_eq!(limits.check(postpaid(8)).await["allowed"], true);
-    assert_eq!(limits.check(postpaid(0)).await["allowed"], false);
+    assert_eq!(decide(&shop, postpaid(8)).await["allowed"], true);
+    assert_eq!(decide(&shop, postpaid(0)).await["allowed"], false);
     let tokens = json!({"tokens": 4});
-    let refund = limits.send(Method::POST, "plan/bucket/refund?key=ada", &tokens);
+    let refund = shop.send(
+        Method::POST,
+        "/v1/limits/plan/bucket/refund?key=ada",
+        tokens,
+    );
     assert_eq!(refund.ok().await["remaining"], 1);
-    let reset = limits.send(Method::POST, "plan/bucket/reset?key=ada", &Value::Null);
+    let reset = shop.send(
+        Method::POST,
+        "/v1/limits/plan/bucket/reset?key=ada",
+        Value::Null,
+    );
     assert_eq!(reset.ok().await["remaining"], 5);
 }
 
-async fn a_quota_can_protect_a_route(limits: Limits) {
+async fn a_quota_can_protect_a_route(world: World) {
+    let shop = shop_for_limits(world).await;
     let on_route = json!({"per": "key", "routes": ["GET /v1/categories"]});
-    limits
-        .put("plan", &merged(daily_quota(1), &on_route))
+    shop.send(Method::PUT, PLAN, merged(daily_quota(1), &on_route))
         .created()
         .await;
-    let key = limits.world.key(&[Scope::CatalogRead]).await;
-    let list = || limits.world.get_as(&key, "/v1/categories").fetch();
+    let key = shop.world.key(&[Scope::CatalogRead]).await;
+    let list = || shop.get_as(&key, "/v1/categories").fetch();
     list().ok().await;
     let denied = list().await;
     assert_eq!(denied.status(), StatusCode::TOO_MANY_REQUESTS);

@@ -1,9 +1,9 @@
 use reqwest::{Method, RequestBuilder, StatusCode};
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Pending as _, SOON, World, header, problem};
+use crate::world::{SOON, World, header};
 
 #[tokio::test]
 async fn the_first_product_creates_its_category() {
@@ -43,8 +43,8 @@ async fn a_change_of_the_tree_reaches_cached_lists(world: World) {
     let sent_back = send(Method::PUT, "Home%2FLight", created.clone());
     assert_eq!(sent_back.ok().await, created);
     eventually("the list is cached", SOON, is_cached).await;
-    assert_eq!(count(world.get("/v1/categories")).await, 1);
-    let light = || world.get("/v1/categories/Home%2FLight").status();
+    assert_eq!(count(world.visit("/v1/categories")).await, 1);
+    let light = || world.visit("/v1/categories/Home%2FLight").status();
     assert_eq!(light().await, StatusCode::NOT_FOUND);
     assert_eq!(in_home().await, 0);
 

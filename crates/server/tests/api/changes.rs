@@ -4,12 +4,13 @@ use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder, StatusCode};
 use serde_json::{Value, json};
 use stanchion_store::StoreConfig;
-use stanchion_testkit::{SqliteFile, assert_contains, eventually};
+use stanchion_testkit::{
+    DatabaseKind, Fetch as _, Fixture, Pending as _, assert_contains, eventually, id_of,
+    on_both_databases, problem,
+};
 use stanchion_web::auth::Scope;
 
-use crate::world::{
-    Fetch as _, FromWorld, Options, Pending as _, SOON, World, id_of, open_with, problem,
-};
+use crate::world::{Options, SOON, World, migrated, open_with};
 
 on_both_databases! {
     a_client_reads_every_change_since_its_cursor
@@ -24,17 +25,21 @@ struct Feed {
     writer: String,
 }
 
-impl FromWorld for Feed {
-    async fn from_world(world: World) -> Self {
+impl Fixture for Feed {
+    async fn on(kind: DatabaseKind) -> Self {
+        Self::new(World::on(kind).await).await
+    }
+}
+
+impl Feed {
+    async fn new(world: World) -> Self {
         Self {
             consumer: world.key(&[Scope::ChangesRead, Scope::StockRead]).await,
             writer: world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await,
             world,
         }
     }
-}
 
-impl Feed {
     async fn read(&self, query: &str) -> Value {
         self.request(query).fetch().ok().await
     }
@@ -156,11 +161,11 @@ async fn a_key_leaves_waiting_slots_to_others_and_requests_hold_no_connection_on
     // Three quarters of all slots.
     const MAX_WAITING: usize = 192;
     let options = Options {
-        on_postgres: true,
+        kind: DatabaseKind::Postgres,
         database: Some(|config| config.max_connections = 2),
         ..Options::default()
     };
-    let feed = Feed::from_world(World::with(options).await).await;
+    let feed = Feed::new(World::with(options).await).await;
     let query = format!("topic=product&after={}", feed.now().await);
     let wait = || tokio::spawn(feed.request(&query).timeout(Duration::from_mins(1)).fetch());
     let waiting: Vec<_> = (0..MAX_WAITING + 10).map(|_| wait()).collect();
@@ -169,7 +174,7 @@ async fn a_key_leaves_waiting_slots_to_others_and_requests_hold_no_connection_on
     let other = feed.world.key(&[Scope::ChangesRead]).await;
     let path = format!("/v1/changes?{query}&wait_seconds=1");
     feed.world.get_as(&other, &path).fetch().ok().await;
-    let reads = (0..20).map(|_| feed.world.get("/v1/products").status());
+    let reads = (0..20).map(|_| feed.world.visit("/v1/products").status());
     assert_eq!(join_all(reads).await, [StatusCode::OK; 20]);
     feed.world.product(&feed.writer, "NEW", "active").await;
     let mut answered = 0;
@@ -187,8 +192,8 @@ async fn a_key_leaves_waiting_slots_to_others_and_requests_hold_no_connection_on
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cursor_that_is_too_old_gets_the_steps_to_continue() {
-    let file = SqliteFile::temporary();
-    let feed = Feed::from_world(World::over(&file.url(), Options::default()).await).await;
+    let file = migrated(DatabaseKind::Sqlite).await;
+    let feed = Feed::new(World::over(&file.url(), Options::default()).await).await;
     let cursor = feed.now().await;
     feed.world.product(&feed.writer, "NEW", "active").await;
     let forget: fn(&mut StoreConfig) = |config| config.feed_retention = Duration::ZERO;
@@ -203,7 +208,7 @@ async fn a_cursor_that_is_too_old_gets_the_steps_to_continue() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invalid_requests_for_changes_are_rejected() {
-    let feed = Feed::from_world(World::start().await).await;
+    let feed = Feed::on(DatabaseKind::Sqlite).await;
     for (query, name) in [
         ("", "bad-request"),
         ("after=now&after=now", "bad-request"),
@@ -221,7 +226,7 @@ async fn invalid_requests_for_changes_are_rejected() {
 
 #[tokio::test]
 async fn skus_reach_only_callers_that_can_read_stock() {
-    let mut feed = Feed::from_world(World::start().await).await;
+    let mut feed = Feed::on(DatabaseKind::Sqlite).await;
     feed.consumer = feed.world.key(&[Scope::ChangesRead]).await;
     let cursor = feed.now().await;
     let (draft, _) = feed.world.product(&feed.writer, "SECRET", "draft").await;

@@ -1,8 +1,9 @@
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
+use stanchion_testkit::{Fetch as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World, client, header, id_of, product};
+use crate::world::{World, client, header, product};
 
 on_both_databases! { only_one_of_several_concurrent_updates_of_a_version_succeeds }
 
@@ -34,6 +35,6 @@ async fn only_one_of_several_concurrent_updates_of_a_version_succeeds(world: Wor
         assert_eq!(winners.len(), 1, "round {round}");
         tag = winners.remove(0);
     }
-    let last: Value = world.get(&place).read_json().await;
+    let last: Value = world.visit(&place).read_json().await;
     assert_eq!(last["version"], 6);
 }

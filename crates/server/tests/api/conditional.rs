@@ -1,8 +1,9 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, problem};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World, header, problem, product};
+use crate::world::{World, header, product};
 
 #[tokio::test]
 async fn a_cached_product_returns_not_modified_without_a_body() {
@@ -10,10 +11,10 @@ async fn a_cached_product_returns_not_modified_without_a_body() {
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let (made, _) = world.product(&writer, "A", "active").await;
     let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
-    let tag = header(&world.get(&place).fetch().await, "etag");
+    let tag = header(&world.visit(&place).fetch().await, "etag");
     for known in [&*tag, "*", &format!("\"x\", W/{tag}")] {
         let response = world
-            .get(&place)
+            .visit(&place)
             .header("if-none-match", known)
             .fetch()
             .await;
@@ -26,7 +27,7 @@ async fn a_cached_product_returns_not_modified_without_a_body() {
         assert!(response.bytes().await.unwrap().is_empty());
     }
     let other = world
-        .get(&place)
+        .visit(&place)
         .header("if-none-match", "\"x\"")
         .fetch()
         .await;
@@ -113,11 +114,11 @@ async fn a_new_stock_level_changes_the_etag_of_a_page_but_fails_no_edit() {
     let key = world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await;
     let (made, _) = world.product(&key, "A", "active").await;
     let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
-    let tag = header(&world.get(&place).fetch().await, "etag");
+    let tag = header(&world.visit(&place).fetch().await, "etag");
     let adjust = world.post_as(&key, "/v1/stock/A/adjustments");
     let adjust = adjust.json(&json!({"delta": 1_000}));
     assert_eq!(adjust.status().await, StatusCode::OK);
-    let again = world.get(&place).header("if-none-match", &tag);
+    let again = world.visit(&place).header("if-none-match", &tag);
     let again = again.header("cache-control", "no-cache");
     assert_eq!(again.read_json().await["availability"], "in_stock");
     let edit = world.request(Method::PATCH, &place).bearer_auth(&key);

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use reqwest::StatusCode;
-use stanchion_testkit::{assert_contains, assert_lacks, in_repository};
+use stanchion_testkit::{Fetch as _, assert_contains, assert_lacks, in_repository, problem};
 
-use crate::world::{Fetch as _, Options, World, header, problem};
+use crate::world::{Options, World, header};
 
 fn files_in(directory: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(directory).unwrap();
@@ -21,20 +21,20 @@ async fn the_console_is_embedded_completely() {
     let assets = in_repository("crates/modules/console/assets");
     for file in files_in(&assets) {
         let path = format!("/console/{}", file.strip_prefix(&assets).unwrap().display());
-        let request = world.get(&path).header("accept-encoding", "gzip");
+        let request = world.visit(&path).header("accept-encoding", "gzip");
         let response = request.fetch().await;
         assert_eq!(response.status(), StatusCode::OK, "add {path} to files.rs");
         assert_eq!(header(&response, "content-encoding"), "gzip");
         assert_lacks(&header(&response, "content-type"), "octet-stream");
     }
-    let outside = world.get("/console/..%2fCargo.toml");
+    let outside = world.visit("/console/..%2fCargo.toml");
     problem(outside.fetch().await, "not-found").await;
 }
 
 #[tokio::test]
 async fn the_console_runs_only_its_own_code_and_is_revalidated() {
     let world = World::start().await;
-    let page = world.get("/").fetch().await;
+    let page = world.visit("/").fetch().await;
     assert_eq!(page.status(), StatusCode::OK);
     assert_eq!(header(&page, "content-type"), "text/html; charset=utf-8");
     assert_eq!(header(&page, "cache-control"), "no-cache");
@@ -46,7 +46,7 @@ async fn the_console_runs_only_its_own_code_and_is_revalidated() {
     );
 
     let etag = header(&page, "etag");
-    let revalidate = |path| world.get(path).header("if-none-match", &etag);
+    let revalidate = |path| world.visit(path).header("if-none-match", &etag);
     let unchanged = revalidate("/").fetch().await;
     assert_eq!(unchanged.status(), StatusCode::NOT_MODIFIED);
     // Browsers replace the stored headers with those of a 304.
@@ -63,7 +63,7 @@ async fn the_console_may_load_images_from_their_public_origin() {
     };
     let world = World::with(options).await;
     assert_contains(
-        &header(&world.get("/").fetch().await, "content-security-policy"),
+        &header(&world.visit("/").fetch().await, "content-security-policy"),
         "; img-src 'self' blob: https://cdn.example.com:8443;",
     );
 }
@@ -76,7 +76,10 @@ async fn the_console_can_be_disabled() {
     };
     let world = World::with(options).await;
     for path in ["/", "/console/index.html", "/console/main.js"] {
-        problem(world.get(path).fetch().await, "not-found").await;
+        problem(world.visit(path).fetch().await, "not-found").await;
     }
-    assert_eq!(world.get("/docs/index.html").status().await, StatusCode::OK);
+    assert_eq!(
+        world.visit("/docs/index.html").status().await,
+        StatusCode::OK
+    );
 }

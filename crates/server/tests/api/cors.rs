@@ -1,11 +1,11 @@
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
-use stanchion_testkit::{eventually, in_repository};
+use stanchion_testkit::{Fetch as _, eventually, in_repository, problem};
 use stanchion_web::auth::Scope;
 
 use crate::limits::half_a_post;
 use crate::raw::Raw;
-use crate::world::{Fetch as _, SOON, World, header, problem};
+use crate::world::{SOON, World, header};
 
 fn preflight(world: &World, origin: &str) -> reqwest::RequestBuilder {
     world
@@ -50,7 +50,7 @@ async fn only_the_configured_origins_are_allowed() {
         .await;
     assert!(!other.headers().contains_key("access-control-allow-origin"));
     let plain = world
-        .get("/v1/products")
+        .visit("/v1/products")
         .header("origin", "https://shop.example")
         .fetch()
         .await;
@@ -111,7 +111,7 @@ async fn browsers_can_send_and_read_every_documented_header() {
     let mut sent = Vec::new();
     let mut read = Vec::new();
     headers_of(
-        &world.get("/openapi.json").read_json().await,
+        &world.visit("/openapi.json").read_json().await,
         &mut sent,
         &mut read,
     );
@@ -129,7 +129,7 @@ async fn browsers_can_send_and_read_every_documented_header() {
     read.retain(|name| name != "Cache-Control");
     let allowed = preflight(&world, "https://shop.example").fetch().await;
     let exposed = world
-        .get("/v1/products")
+        .visit("/v1/products")
         .header("origin", "https://shop.example");
     for (names, rule) in [
         (sent, header(&allowed, "access-control-allow-headers")),

@@ -2,9 +2,10 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Pending as _, World, header, merged, product};
+use crate::world::{World, header, merged, product};
 
 const LAMP: &str = "/v1/products/lamp";
 

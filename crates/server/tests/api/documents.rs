@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use reqwest::StatusCode;
 use serde_json::{Map, Value};
 use stanchion::modules::api;
-use stanchion_testkit::{assert_contains, assert_lacks, in_repository};
+use stanchion_testkit::{Fetch as _, assert_contains, assert_lacks, in_repository};
 use stanchion_web::auth::{Access, Scope};
 use stanchion_web::{MEDIA_TYPE, ProblemKind};
 
-use crate::world::{Fetch as _, World, header};
+use crate::world::{World, header};
 
 /// Routes for browsers, which are not part of the document.
 const PAGES: [&str; 5] = [
@@ -160,7 +160,7 @@ fn every_response_may_gain_fields() {
 #[tokio::test]
 async fn the_document_contains_the_access_of_every_route() {
     let world = World::start().await;
-    let document: Value = world.get("/openapi.json").read_json().await;
+    let document: Value = world.visit("/openapi.json").read_json().await;
     assert_eq!(document["openapi"], "3.1.0");
     let described = operations(&document);
     for route in api(None).routes() {
@@ -212,9 +212,9 @@ fn every_problem_is_documented_by_an_operation() {
 #[tokio::test]
 async fn the_documentation_page_loads_only_files_of_this_server() {
     let world = World::start().await;
-    let moved = world.get("/docs").fetch().await;
+    let moved = world.visit("/docs").fetch().await;
     assert_eq!(moved.status(), StatusCode::PERMANENT_REDIRECT);
-    let page = world.get(&header(&moved, "location")).fetch().await;
+    let page = world.visit(&header(&moved, "location")).fetch().await;
     let policy = header(&page, "content-security-policy");
     assert_contains(&policy, "default-src 'none'");
     assert_contains(&policy, "script-src 'self';");
@@ -227,7 +227,7 @@ async fn the_documentation_page_loads_only_files_of_this_server() {
     let files: Vec<&str> = quoted.map(|text| text.trim_start_matches("./")).collect();
     assert!(files.len() >= 4, "{page}");
     for file in files {
-        let response = world.get(&format!("/docs/{file}")).fetch().await;
+        let response = world.visit(&format!("/docs/{file}")).fetch().await;
         assert_eq!(response.status(), StatusCode::OK, "{file}");
         assert!(!response.bytes().await.unwrap().is_empty());
     }
@@ -235,7 +235,10 @@ async fn the_documentation_page_loads_only_files_of_this_server() {
         let inline = script.split(['>', '<']).nth(1).unwrap();
         assert_eq!(inline.trim(), "");
     }
-    let setup = world.get("/docs/swagger-initializer.js").read_text().await;
+    let setup = world
+        .visit("/docs/swagger-initializer.js")
+        .read_text()
+        .await;
     assert_contains(&setup, "/openapi.json");
     assert_contains(&setup, "showExtensions");
 }
@@ -246,7 +249,7 @@ async fn the_type_of_every_problem_is_the_url_of_its_explanation() {
     for kind in api(None).problems() {
         let name = kind.name();
         let status = kind.status().as_u16();
-        let response = world.get(&format!("/problems/{name}")).fetch().await;
+        let response = world.visit(&format!("/problems/{name}")).fetch().await;
         assert_eq!(response.status(), StatusCode::OK);
         assert!(header(&response, "content-type").starts_with("text/markdown"));
         let section = response.text().await.unwrap();
@@ -254,7 +257,7 @@ async fn the_type_of_every_problem_is_the_url_of_its_explanation() {
         assert!(section.starts_with(&first), "{section}");
         assert_eq!(section.matches("\n## ").count(), 0);
         let browser = world
-            .get(&format!("/problems/{name}"))
+            .visit(&format!("/problems/{name}"))
             .header("accept", "text/html,*/*;q=0.8");
         let response = browser.fetch().await;
         assert!(header(&response, "content-type").starts_with("text/html"));
@@ -279,7 +282,7 @@ async fn the_type_of_every_problem_is_the_url_of_its_explanation() {
         api(None).problems().len(),
         "every section is a type"
     );
-    let unknown = world.get("/problems/unknown").fetch().await;
+    let unknown = world.visit("/problems/unknown").fetch().await;
     assert_eq!(unknown.status(), StatusCode::NOT_FOUND);
 }
 

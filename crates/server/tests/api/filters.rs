@@ -1,9 +1,10 @@
 //! Parameters that select products.
 
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World, header, problem, product};
+use crate::world::{World, header, product};
 
 on_both_databases! {
     products_are_selected_by_sku_attributes_and_any_text
@@ -37,7 +38,7 @@ async fn products_are_selected_by_sku_attributes_and_any_text(world: World) {
         ("q=moss%00%FF", &["A"]),
         (&format!("q={}", "moss+".repeat(500)), &["A"]),
     ] {
-        let request = world.get(&format!("/v1/search?{query}"));
+        let request = world.visit(&format!("/v1/search?{query}"));
         let request = request.header("cache-control", "stale-if-error=0");
         let page = request.read_json().await;
         let items = page["items"].as_array().expect(query);
@@ -46,7 +47,7 @@ async fn products_are_selected_by_sku_attributes_and_any_text(world: World) {
             .map(|item| item["variant"]["sku"].as_str().unwrap())
             .collect();
         assert_eq!(skus, expected, "{query}");
-        let list = world.get(&format!("/v1/products?{query}"));
+        let list = world.visit(&format!("/v1/products?{query}"));
         if query.starts_with("sku=") {
             let listed = list.header("cache-control", "no-cache").read_json().await;
             let ids = |items: &[Value]| -> Vec<Value> {
@@ -98,7 +99,7 @@ async fn details_add_the_private_fields_and_bypass_all_caches(world: World) {
             }
         }
     }
-    for request in [world.get_as(&reader, &detailed), world.get(&detailed)] {
+    for request in [world.get_as(&reader, &detailed), world.visit(&detailed)] {
         problem(request.fetch().await, "forbidden").await;
     }
 }

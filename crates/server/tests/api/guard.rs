@@ -6,13 +6,13 @@ use futures_util::FutureExt as _;
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 use stanchion_guard::{Class, ClientId};
-use stanchion_testkit::{eventually, hold};
+use stanchion_testkit::{Fetch as _, eventually, hold, id_of, problem};
 use stanchion_web::auth::{ApiKey, Scope};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use crate::revocation::{chunk, open_import};
-use crate::world::{Fetch as _, Options, RENDITION, SOON, World, id_of, problem, product};
+use crate::world::{Options, RENDITION, SOON, World, product};
 
 /// Starts a mitigation for ten minutes. Fields that are `null` are removed.
 pub(crate) async fn start(world: &World, key: &str, name: &str, fields: Value) -> Response {
@@ -25,7 +25,7 @@ pub(crate) async fn start(world: &World, key: &str, name: &str, fields: Value) -
 }
 
 pub(crate) async fn is_cached(world: &World, path: &str) -> bool {
-    world.get(path).fetch().await.headers()["cache-status"] == "stanchion; hit"
+    world.visit(path).fetch().await.headers()["cache-status"] == "stanchion; hit"
 }
 
 #[tokio::test]
@@ -177,7 +177,7 @@ async fn writes_that_a_switch_rejects_do_not_lower_the_concurrency_limit() {
     assert_eq!(start(&world, &key, "test", enable).await.status(), 200);
     let limit = async || {
         let state = world
-            .get("/v1/mitigations")
+            .visit("/v1/mitigations")
             .bearer_auth(&key)
             .read_json()
             .await;
@@ -245,7 +245,7 @@ async fn stale_reads_keep_old_lists_for_readers_only() {
         Duration::from_millis(200),
     )
     .await;
-    let list = || world.get("/v1/products");
+    let list = || world.visit("/v1/products");
     assert_eq!(list().read_json().await["items"], json!([]));
     assert_eq!(
         list().bearer_auth(&key).read_json().await["items"][0]["variant"]["sku"],
@@ -296,7 +296,7 @@ async fn an_invalid_mitigation_and_a_dry_run_change_nothing() {
         assert_eq!(told["errors"][0]["pointer"], pointer, "{told}");
     }
     for path in ["/v1/search?q=a", "/v1/search", "/v1/search?q=b"] {
-        assert_eq!(world.get(path).status().await, 200);
+        assert_eq!(world.visit(path).status().await, 200);
     }
     let dry = start(
         &world,
@@ -321,7 +321,7 @@ async fn a_limit_of_a_key_affects_neither_other_callers_nor_its_own_end() {
         json!({"scope": scope, "requests_per_second": 0}),
     )
     .await;
-    let list = || world.get("/v1/products");
+    let list = || world.visit("/v1/products");
     let rejected = list().bearer_auth(&key).fetch().await;
     assert_eq!(
         problem(rejected, "overloaded").await["mitigation"],
@@ -341,7 +341,7 @@ async fn no_mitigation_locks_an_operator_out_of_the_console() {
     let key = world.key(&[Scope::Ops]).await;
     let limit = json!({"scope": "class:lists", "requests_per_second": 0});
     start(&world, &key, "lists", limit).await;
-    assert_eq!(world.get("/v1/products").status().await, 503);
+    assert_eq!(world.visit("/v1/products").status().await, 503);
     for path in ["/", "/console/main.js", "/v1/keys/current", "/v1/overview"] {
         assert_eq!(world.get_as(&key, path).status().await, 200, "{path}");
     }
@@ -368,10 +368,10 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
     };
     // The delivery purges the page a moment later, and that must not happen once the queues are full.
     eventually("the product is cached", SOON, || is_cached(&world, &path)).await;
-    let sold_out = world.get(&path).read_json().await;
+    let sold_out = world.visit(&path).read_json().await;
     assert!(deliver().await.status().is_success());
     eventually("the new level is cached", SOON, || async {
-        world.get(&path).read_json().await != sold_out && is_cached(&world, &path).await
+        world.visit(&path).read_json().await != sold_out && is_cached(&world, &path).await
     })
     .await;
     eventually("the list is cached", SOON, || {
@@ -391,7 +391,7 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
     }
     problem(deliver().await, "overloaded").await;
     for path in ["/v1/stock/A", "/v1/products?sku=A", "/v1/catalog/export"] {
-        let response = world.get(path).bearer_auth(&key).fetch().await;
+        let response = world.visit(path).bearer_auth(&key).fetch().await;
         assert_eq!(response.headers()["retry-after"], "1", "{path}");
         problem(response, "overloaded").await;
     }
@@ -399,13 +399,13 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
     let order = json!({"lines": [{"sku": "A", "quantity": 1}], "ttl_seconds": 60});
     assert_eq!(post("/v1/reservations", order).await.status(), 201);
     let state = world
-        .get("/v1/mitigations")
+        .visit("/v1/mitigations")
         .bearer_auth(&key)
         .read_json()
         .await;
     assert_eq!(state["load_shedding"][4]["running"], 5);
     drop(hanging);
-    assert_eq!(world.get("/v1/products?sku=A").status().await, 200);
+    assert_eq!(world.visit("/v1/products?sku=A").status().await, 200);
 }
 
 #[tokio::test]

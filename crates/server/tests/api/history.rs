@@ -8,51 +8,19 @@ mod records;
 mod stock;
 mod undo;
 
-use reqwest::{Method, RequestBuilder, StatusCode};
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_store::query::Query;
-use stanchion_web::auth::Scope;
+use stanchion_testkit::{Fetch as _, Pending as _, id_of};
 
-use crate::world::{Fetch as _, FromWorld, Pending as _, World, each, id_of, merged, product};
-
-pub(crate) struct Shop {
-    pub(crate) world: World,
-    pub(crate) key: String,
-}
-
-impl FromWorld for Shop {
-    async fn from_world(world: World) -> Self {
-        let key = world.key(&Scope::ALL).await;
-        Self { world, key }
-    }
-}
+use crate::shop::Shop;
+use crate::world::{each, merged, product};
 
 impl Shop {
-    pub(crate) fn request(&self, method: Method, path: &str) -> RequestBuilder {
-        self.world.overwrite(method, path).bearer_auth(&self.key)
-    }
-
-    pub(crate) fn post(&self, path: &str, body: &Value) -> RequestBuilder {
-        self.request(Method::POST, path).json(body)
-    }
-
-    pub(crate) async fn get(&self, path: &str) -> Value {
-        self.request(Method::GET, path).fetch().ok().await
-    }
-
-    pub(crate) async fn patch(&self, path: &str, body: Value) {
-        self.request(Method::PATCH, path)
-            .json(&body)
-            .fetch()
-            .ok()
-            .await;
-    }
-
     /// Creates a product for 49.99 whose slug is its SKU, and returns its id.
     pub(crate) async fn create(&self, sku: &str, fields: Value) -> Value {
         let mut body = merged(product(sku, "active"), &fields);
         body["slug"] = json!(sku);
-        self.post("/v1/products", &body).fetch().created().await["id"].clone()
+        self.create_product(body).await["id"].clone()
     }
 
     pub(crate) async fn import(&self, file: &str) {
@@ -77,8 +45,7 @@ impl Shop {
     /// Runs an action to its end, and returns it with its `skips`.
     pub(crate) async fn run(&self, body: Value) -> Value {
         let started = self
-            .post("/v1/actions", &body)
-            .fetch()
+            .send(Method::POST, "/v1/actions", body)
             .expect_json(StatusCode::ACCEPTED)
             .await;
         self.finish().await;
@@ -90,13 +57,11 @@ impl Shop {
     }
 
     pub(crate) async fn preview(&self, body: &Value) -> Value {
-        self.post("/v1/actions/preview", body).fetch().ok().await
-    }
-
-    /// Runs a statement like another application.
-    pub(crate) async fn execute(&self, sql: &'static str) {
-        let query = Query::new("test", sql);
-        query.execute(&self.world.store).await.expect(sql);
+        self.request(Method::POST, "/v1/actions/preview")
+            .json(body)
+            .fetch()
+            .ok()
+            .await
     }
 
     pub(crate) async fn undo(&self, action: &Value) -> Value {

@@ -2,9 +2,10 @@
 
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, problem};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Pending as _, World, problem, product};
+use crate::world::{World, product};
 
 /// Writes that even a late repeat cannot harm.
 const REPEATABLE: [&str; 9] = [
@@ -73,7 +74,7 @@ fn request(world: &World, method: &str, route: &str) -> RequestBuilder {
 #[tokio::test]
 async fn no_route_ignores_an_idempotency_key() {
     let (world, key) = start().await;
-    let document = world.get("/openapi.json").read_json().await;
+    let document = world.visit("/openapi.json").read_json().await;
     let mut repeatable = Vec::new();
     for (route, operations) in document["paths"].as_object().unwrap() {
         for (method, operation) in operations.as_object().unwrap() {

@@ -1,9 +1,10 @@
 //! Values of a wrong type in each JSON body of the OpenAPI document.
 
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, id_of};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World, id_of, merged};
+use crate::world::{World, merged};
 
 /// Words of Rust and of `serde`.
 const FOREIGN: &str =
@@ -61,7 +62,7 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
         .json(&product)
         .read_json()
         .await;
-    let document = world.get("/openapi.json").read_json().await;
+    let document = world.visit("/openapi.json").read_json().await;
     let mut arrays = 0;
     let mut wrong = Vec::new();
     for (path, operations) in document["paths"].as_object().unwrap() {

@@ -1,9 +1,11 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_testkit::assert_lacks;
+use stanchion_testkit::{
+    Fetch as _, Pending as _, assert_lacks, id_of, on_both_databases, problem,
+};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Pending as _, World, id_of, problem};
+use crate::world::World;
 
 async fn make(world: &World, admin: &str, body: &Value) -> reqwest::Response {
     world.post_as(admin, "/v1/keys").json(body).fetch().await

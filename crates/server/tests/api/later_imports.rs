@@ -4,13 +4,14 @@ mod generated;
 
 use std::collections::BTreeMap;
 
-use reqwest::{Method, StatusCode};
+use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
 use stanchion_stock::Adjust;
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of};
+use crate::shop::Shop;
 
 on_both_databases! {
     a_later_file_changes_only_what_it_states
@@ -40,260 +41,227 @@ fn part(name: &str, content: &str) -> String {
     format!("--border\r\ncontent-disposition: form-data; name=\"{name}\"\r\n\r\n{content}\r\n")
 }
 
-struct Shop {
-    world: World,
-    key: String,
-}
-
-impl FromWorld for Shop {
-    async fn from_world(world: World) -> Self {
-        let key = world.key(&Scope::ALL).await;
-        Self { world, key }
-    }
-}
-
-impl Shop {
-    /// Returns the lines of the response. The last one is the report, or a problem. A line `---` separates several files.
-    async fn import(&self, query: &str, file: &str) -> Vec<Value> {
-        let path = format!("/v1/catalog/import?{query}");
-        let request = self.world.post_as(&self.key, &path);
-        let request = if file.contains("\n---\n") {
-            let parts: String = file
-                .split("\n---\n")
-                .map(|file| part("file", file))
-                .collect();
-            request.header("content-type", FORM).body(parts + FORM_END)
-        } else {
-            request.body(file.to_owned())
-        };
-        let request = request.timeout(std::time::Duration::from_secs(120));
-        let text = request.read_text().await;
-        let lines = text.lines().map(|line| serde_json::from_str(line).unwrap());
-        lines.collect()
-    }
-
-    async fn exported(&self, query: &str) -> Vec<Value> {
-        let path = format!("/v1/catalog/export?{query}");
-        let text = self.world.get_as(&self.key, &path).read_text().await;
-        text.lines().map(|line| line.parse().unwrap()).collect()
-    }
-
-    /// Returns the variants by SKU, each with its `price`, its `units`, those `at` each location, the `available`, `confirmed` and
-    /// `unsellable` ones, its `backorder_limit`, and its `product`. That has the images that imports have `listed`.
-    async fn variants(&self) -> BTreeMap<String, Value> {
-        let complete = self.exported("complete=true").await;
-        let ids: Vec<Uuid> = complete
-            .iter()
-            .map(|product| id_of(product).parse().unwrap())
+/// Returns the lines of the response. The last one is the report, or a problem. A line `---` separates several files.
+async fn import(shop: &Shop, query: &str, file: &str) -> Vec<Value> {
+    let path = format!("/v1/catalog/import?{query}");
+    let request = shop.request(Method::POST, &path);
+    let request = if file.contains("\n---\n") {
+        let parts: String = file
+            .split("\n---\n")
+            .map(|file| part("file", file))
             .collect();
-        let lists = self.world.catalog.image_lists(None, &ids).await.unwrap();
-        let mut variants = BTreeMap::new();
-        for ((mut product, complete), id) in
-            self.exported("").await.into_iter().zip(&complete).zip(&ids)
-        {
-            let own = product["variants"].take();
-            let listed = lists
-                .iter()
-                .filter(|list| list.product == *id)
-                .flat_map(|list| &list.listed);
-            let listed: Vec<_> = listed.collect();
-            product["listed"] = listed
-                .iter()
-                .map(|image| json!([image.source, image.alt]))
-                .collect();
-            for (at, variant) in own.as_array().unwrap().iter().enumerate() {
-                let complete = &complete["variants"][at];
-                let id: Uuid = id_of(complete).parse().unwrap();
-                let shown = (0..listed.len()).filter(|at| listed[*at].variants.contains(&id));
-                let mut variant = variant.clone();
-                variant["shown_by"] = shown.collect();
-                variant["price"] = complete["price"].clone();
-                variant["product"] = product.clone();
-                variants.insert(variant["sku"].as_str().unwrap().to_owned(), variant);
-            }
-        }
-        let skus: Vec<_> = variants.keys().cloned().collect();
-        for row in self.world.stock.rows(skus).await.unwrap() {
-            let variant = variants.get_mut(&row.sku).unwrap();
-            for (location, units) in row.locations() {
-                variant["units"] = row.on_hand.into();
-                variant["at"][location] = units.on_hand.into();
-            }
-            if row.has_units() {
-                variant["available"] = row.available().into();
-                variant["confirmed"] = row.confirmed.into();
-                variant["unsellable"] = json!(row.unsellable);
-            }
-            if row.has_backorder_limit {
-                variant["backorder_limit"] = row.backorder_limit.into();
-            }
-        }
-        variants
-    }
+        request.header("content-type", FORM).body(parts + FORM_END)
+    } else {
+        request.body(file.to_owned())
+    };
+    let request = request.timeout(std::time::Duration::from_secs(120));
+    let text = request.read_text().await;
+    let lines = text.lines().map(|line| serde_json::from_str(line).unwrap());
+    lines.collect()
+}
 
-    async fn clear(&self) {
-        let mut stored = self.exported("complete=true").await;
-        // Neither a component nor a product with unshipped orders can be deleted.
-        for order in self.orders("").await {
-            self.post(&format!("{order}/release"), json!({})).await;
-        }
-        let is_bundle = |variant: &Value| !variant["components"][0].is_null();
-        stored.sort_by_key(|product| {
-            !product["variants"]
-                .as_array()
-                .unwrap()
-                .iter()
-                .any(is_bundle)
-        });
-        for product in stored {
-            self.delete(&format!("/v1/products/{}", id_of(&product)))
-                .await;
-        }
-        assert!(self.variants().await.is_empty());
-        for location in self.locations().await.as_array().unwrap() {
-            let path = format!("/v1/locations/{}", location["code"].as_str().unwrap());
-            if location["code"] == "default" {
-                let request = self
-                    .world
-                    .request(Method::PUT, &path)
-                    .bearer_auth(&self.key);
-                request.json(&json!({"name": "Default"})).fetch().ok().await;
-            } else {
-                self.delete(&path).await;
-            }
+async fn exported(shop: &Shop, query: &str) -> Vec<Value> {
+    let path = format!("/v1/catalog/export?{query}");
+    let text = shop.request(Method::GET, &path).read_text().await;
+    text.lines().map(|line| line.parse().unwrap()).collect()
+}
+
+/// Returns the variants by SKU, each with its `price`, its `units`, those `at` each location, the `available`, `confirmed` and
+/// `unsellable` ones, its `backorder_limit`, and its `product`. That has the images that imports have `listed`.
+async fn read_variants(shop: &Shop) -> BTreeMap<String, Value> {
+    let complete = exported(shop, "complete=true").await;
+    let ids: Vec<Uuid> = complete
+        .iter()
+        .map(|product| id_of(product).parse().unwrap())
+        .collect();
+    let lists = shop.world.catalog.image_lists(None, &ids).await.unwrap();
+    let mut variants = BTreeMap::new();
+    for ((mut product, complete), id) in exported(shop, "")
+        .await
+        .into_iter()
+        .zip(&complete)
+        .zip(&ids)
+    {
+        let own = product["variants"].take();
+        let listed = lists
+            .iter()
+            .filter(|list| list.product == *id)
+            .flat_map(|list| &list.listed);
+        let listed: Vec<_> = listed.collect();
+        product["listed"] = listed
+            .iter()
+            .map(|image| json!([image.source, image.alt]))
+            .collect();
+        for (at, variant) in own.as_array().unwrap().iter().enumerate() {
+            let complete = &complete["variants"][at];
+            let id: Uuid = id_of(complete).parse().unwrap();
+            let shown = (0..listed.len()).filter(|at| listed[*at].variants.contains(&id));
+            let mut variant = variant.clone();
+            variant["shown_by"] = shown.collect();
+            variant["price"] = complete["price"].clone();
+            variant["product"] = product.clone();
+            variants.insert(variant["sku"].as_str().unwrap().to_owned(), variant);
         }
     }
-
-    async fn locations(&self) -> Value {
-        let list = self.world.get_as(&self.key, "/v1/locations");
-        list.read_json().await["items"].take()
+    let skus: Vec<_> = variants.keys().cloned().collect();
+    for row in shop.world.stock.rows(skus).await.unwrap() {
+        let variant = variants.get_mut(&row.sku).unwrap();
+        for (location, units) in row.locations() {
+            variant["units"] = row.on_hand.into();
+            variant["at"][location] = units.on_hand.into();
+        }
+        if row.has_units() {
+            variant["available"] = row.available().into();
+            variant["confirmed"] = row.confirmed.into();
+            variant["unsellable"] = json!(row.unsellable);
+        }
+        if row.has_backorder_limit {
+            variant["backorder_limit"] = row.backorder_limit.into();
+        }
     }
+    variants
+}
 
-    async fn post(&self, path: &str, body: Value) -> Value {
-        let response = self
-            .world
-            .post_as(&self.key, path)
-            .json(&body)
-            .fetch()
+async fn clear(shop: &Shop) {
+    let mut stored = exported(shop, "complete=true").await;
+    // Neither a component nor a product with unshipped orders can be deleted.
+    for order in list_orders(shop, "").await {
+        shop.post(&format!("{order}/release"), json!({})).await;
+    }
+    let is_bundle = |variant: &Value| !variant["components"][0].is_null();
+    stored.sort_by_key(|product| {
+        !product["variants"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(is_bundle)
+    });
+    for product in stored {
+        shop.delete(&format!("/v1/products/{}", id_of(&product)))
             .await;
-        let status = response.status();
-        let body = response.json().await.unwrap();
-        assert!(status.is_success(), "{path}: {body}");
-        body
     }
-
-    async fn delete(&self, path: &str) {
-        let request = self.world.overwrite(Method::DELETE, path);
-        let status = request.bearer_auth(&self.key).status().await;
-        assert_eq!(status, StatusCode::NO_CONTENT, "{path}");
-    }
-
-    /// Returns the paths of the confirmed reservations that match a filter.
-    async fn orders(&self, filter: &str) -> Vec<String> {
-        let path = format!("/v1/reservations?state=confirmed{filter}");
-        let page = self.world.get_as(&self.key, &path).read_json().await;
-        let orders = page["items"].as_array().unwrap().iter();
-        orders
-            .map(|order| format!("/v1/reservations/{}", id_of(order)))
-            .collect()
-    }
-
-    async fn fulfill(&self, order: &str) {
-        let request = self.world.post_as(&self.key, &format!("{order}/fulfill"));
-        let request = request.header("idempotency-key", order).json(&json!({}));
-        request.fetch().ok().await;
-    }
-
-    /// Sells and ships the units of a line such as `2 MUG`. With `unshipped` after the SKU, it only confirms them.
-    async fn sell(&self, line: &str) {
-        let words: Vec<_> = line.split(' ').collect();
-        let quantity: i64 = words[0].parse().unwrap();
-        let cart = json!({"lines": [{"sku": words[1], "quantity": quantity}]});
-        let cart = self.post("/v1/reservations", cart).await;
-        let path = format!("/v1/reservations/{}", id_of(&cart));
-        match words[2..] {
-            [] => self.fulfill(&path).await,
-            ["unshipped"] => drop(self.post(&format!("{path}/confirm"), json!({})).await),
-            _ => panic!("{line}"),
+    assert!(read_variants(shop).await.is_empty());
+    for location in list_locations(shop).await.as_array().unwrap() {
+        let path = format!("/v1/locations/{}", location["code"].as_str().unwrap());
+        if location["code"] == "default" {
+            let request = shop.request(Method::PUT, &path);
+            request.json(&json!({"name": "Default"})).fetch().ok().await;
+        } else {
+            shop.delete(&path).await;
         }
     }
+}
 
-    /// Sends a request such as `PUT /v1/locations/rome {"name": "Rome"}`.
-    async fn send(&self, line: &str) {
-        let mut parts = line.splitn(3, ' ');
-        let method = parts.next().unwrap().parse().unwrap();
-        let mut request = self.world.request(method, parts.next().unwrap());
-        if line.starts_with("POST /v1/stock-counts") {
-            request = request.header("content-type", "application/x-ndjson");
-        }
-        if let Some(body) = parts.next() {
-            request = request.json(&body.parse::<Value>().unwrap());
-        }
-        let response = request.bearer_auth(&self.key).fetch().await;
-        let status = response.status();
-        let text = response.text().await.unwrap();
-        assert!(status.is_success(), "{line}: {status} {text}");
+async fn list_locations(shop: &Shop) -> Value {
+    let list = shop.request(Method::GET, "/v1/locations");
+    list.read_json().await["items"].take()
+}
+
+/// Returns the paths of the confirmed reservations that match a filter.
+async fn list_orders(shop: &Shop, filter: &str) -> Vec<String> {
+    let path = format!("/v1/reservations?state=confirmed{filter}");
+    let page = shop.request(Method::GET, &path).read_json().await;
+    let orders = page["items"].as_array().unwrap().iter();
+    orders
+        .map(|order| format!("/v1/reservations/{}", id_of(order)))
+        .collect()
+}
+
+async fn fulfill(shop: &Shop, order: &str) {
+    let request = shop.request(Method::POST, &format!("{order}/fulfill"));
+    let request = request.header("idempotency-key", order).json(&json!({}));
+    request.fetch().ok().await;
+}
+
+/// Sells and ships the units of a line such as `2 MUG`. With `unshipped` after the SKU, it only confirms them.
+async fn sell(shop: &Shop, line: &str) {
+    let words: Vec<_> = line.split(' ').collect();
+    let quantity: i64 = words[0].parse().unwrap();
+    let cart = json!({"lines": [{"sku": words[1], "quantity": quantity}]});
+    let cart = shop.post("/v1/reservations", cart).await;
+    let path = format!("/v1/reservations/{}", id_of(&cart));
+    match words[2..] {
+        [] => fulfill(shop, &path).await,
+        ["unshipped"] => drop(shop.post(&format!("{path}/confirm"), json!({})).await),
+        _ => panic!("{line}"),
     }
+}
 
-    /// Runs one import of `cases.txt`, first as a dry run. Returns the expectations that it misses.
-    async fn step(&self, step: &str) -> Vec<String> {
-        let (query, rest) = step.split_once('\n').unwrap();
-        let lines = rest.lines().filter(|line| !line.starts_with('#'));
-        let (expected, rows): (Vec<_>, Vec<_>) =
-            lines.partition(|line| line.starts_with(['=', '!', '$']));
-        let query = query.trim();
-        let file = rows.join("\n");
-        let state = async || (self.variants().await, self.locations().await);
-        let before = state().await;
-        let mut foreseen = self.import(&format!("{query}&dry_run=true"), &file).await;
-        // Only a dry run lists its changes.
-        let end = foreseen.last_mut().and_then(Value::as_object_mut);
-        end.unwrap().remove("changes");
-        assert_eq!(state().await, before, "{step}");
-        let report = self.import(query, &file).await;
-        let text = json!(report).to_string();
-        let variants = self.variants().await;
-        let mut missed = Vec::new();
-        // A problem has the id of its request.
-        if foreseen != report && report[0]["instance"].is_null() {
-            missed.push(format!("the dry run reports {}", json!(foreseen)));
-        }
-        let summary = &report.last().unwrap()["summary"];
-        let counts = ["created", "updated", "unchanged", "failed"].map(|name| &summary[name]);
-        for line in expected {
-            let is_met = match line.split_once(' ').unwrap() {
-                ("=", expected) => counts.map(Value::to_string).join("/") == expected,
-                ("$", "imported") => {
-                    for order in self.orders("&imported=true").await {
-                        self.fulfill(&order).await;
-                    }
-                    continue;
+/// Sends a request such as `PUT /v1/locations/rome {"name": "Rome"}`.
+async fn send_line(shop: &Shop, line: &str) {
+    let mut parts = line.splitn(3, ' ');
+    let method = parts.next().unwrap().parse().unwrap();
+    let mut request = shop.request(method, parts.next().unwrap());
+    if line.starts_with("POST /v1/stock-counts") {
+        request = request.header("content-type", "application/x-ndjson");
+    }
+    if let Some(body) = parts.next() {
+        request = request.json(&body.parse::<Value>().unwrap());
+    }
+    let response = request.fetch().await;
+    let status = response.status();
+    let text = response.text().await.unwrap();
+    assert!(status.is_success(), "{line}: {status} {text}");
+}
+
+/// Runs one import of `cases.txt`, first as a dry run. Returns the expectations that it misses.
+async fn run_step(shop: &Shop, step: &str) -> Vec<String> {
+    let (query, rest) = step.split_once('\n').unwrap();
+    let lines = rest.lines().filter(|line| !line.starts_with('#'));
+    let (expected, rows): (Vec<_>, Vec<_>) =
+        lines.partition(|line| line.starts_with(['=', '!', '$']));
+    let query = query.trim();
+    let file = rows.join("\n");
+    let state = async || (read_variants(shop).await, list_locations(shop).await);
+    let before = state().await;
+    let mut foreseen = import(shop, &format!("{query}&dry_run=true"), &file).await;
+    // Only a dry run lists its changes.
+    let end = foreseen.last_mut().and_then(Value::as_object_mut);
+    end.unwrap().remove("changes");
+    assert_eq!(state().await, before, "{step}");
+    let report = import(shop, query, &file).await;
+    let text = json!(report).to_string();
+    let variants = read_variants(shop).await;
+    let mut missed = Vec::new();
+    // A problem has the id of its request.
+    if foreseen != report && report[0]["instance"].is_null() {
+        missed.push(format!("the dry run reports {}", json!(foreseen)));
+    }
+    let summary = &report.last().unwrap()["summary"];
+    let counts = ["created", "updated", "unchanged", "failed"].map(|name| &summary[name]);
+    for line in expected {
+        let is_met = match line.split_once(' ').unwrap() {
+            ("=", expected) => counts.map(Value::to_string).join("/") == expected,
+            ("$", "imported") => {
+                for order in list_orders(shop, "&imported=true").await {
+                    fulfill(shop, &order).await;
                 }
-                ("$", sale) => {
-                    self.sell(sale).await;
-                    continue;
-                }
-                ("$$", request) => {
-                    self.send(request).await;
-                    continue;
-                }
-                ("!", part) => text.contains(part),
-                ("!!", part) => !text.contains(part),
-                (sku, fields) => variants.get(&sku[1..]).is_some_and(|variant| {
-                    fields.split("; ").all(|field| {
-                        let (path, value) = field.split_once(' ').unwrap();
-                        let found = variant.pointer(&format!("/{path}")).unwrap_or(&Value::Null);
-                        found.as_str().map_or(found.to_string(), str::to_owned)
-                            == value.replace('↵', "\n")
-                    })
-                }),
-            };
-            if !is_met {
-                missed.push(format!("{line}\n  {text}\n  {}", json!(variants)));
+                continue;
             }
+            ("$", sale) => {
+                sell(shop, sale).await;
+                continue;
+            }
+            ("$$", request) => {
+                send_line(shop, request).await;
+                continue;
+            }
+            ("!", part) => text.contains(part),
+            ("!!", part) => !text.contains(part),
+            (sku, fields) => variants.get(&sku[1..]).is_some_and(|variant| {
+                fields.split("; ").all(|field| {
+                    let (path, value) = field.split_once(' ').unwrap();
+                    let found = variant.pointer(&format!("/{path}")).unwrap_or(&Value::Null);
+                    found.as_str().map_or(found.to_string(), str::to_owned)
+                        == value.replace('↵', "\n")
+                })
+            }),
+        };
+        if !is_met {
+            missed.push(format!("{line}\n  {text}\n  {}", json!(variants)));
         }
-        missed
     }
+    missed
 }
 
 async fn a_later_file_changes_only_what_it_states(shop: Shop) {
@@ -326,16 +294,14 @@ async fn a_form_is_imported_whole_or_not_at_all(shop: Shop) {
     let too_many = file.repeat(51) + FORM_END;
     let misnamed = file + &part("file2", "sku,name,price\nB,Bowl,9") + FORM_END;
     for body in [cut_off, too_many, misnamed] {
-        let request = shop
-            .world
-            .post_as(&shop.key, "/v1/catalog/import?currency=EUR");
+        let request = shop.request(Method::POST, "/v1/catalog/import?currency=EUR");
         request
             .header("content-type", FORM)
             .body(body)
             .fetch()
             .refused(400, "bad-request")
             .await;
-        assert!(shop.variants().await.is_empty());
+        assert!(read_variants(&shop).await.is_empty());
     }
 }
 
@@ -354,12 +320,12 @@ async fn every_export_preserves_sales_and_costs(shop: Shop) {
         format!("{product}\n")
     };
     let file: String = sales.iter().enumerate().map(line).collect();
-    shop.import("currency=EUR", &file).await;
-    let expected = shop.variants().await;
+    import(&shop, "currency=EUR", &file).await;
+    let expected = read_variants(&shop).await;
     assert_eq!(expected.len(), sales.len());
     let export = async |key: &str, query: &str| {
         let path = format!("/v1/catalog/export?{query}");
-        shop.world.get_as(key, &path).read_text().await
+        shop.get_as(key, &path).read_text().await
     };
     let reader = shop.world.key(&[Scope::CatalogRead]).await;
     for query in ["format=ndjson", "complete=true", "format=csv"] {
@@ -367,25 +333,25 @@ async fn every_export_preserves_sales_and_costs(shop: Shop) {
         for private in ["cost", "\"price\":503", ",5.03,"] {
             assert!(!public.contains(private), "{public}");
         }
-        let report = shop.import("", &public).await;
+        let report = import(&shop, "", &public).await;
         assert_eq!(report[0]["summary"]["failed"], 0, "{report:?}");
-        let variants = shop.variants().await;
+        let variants = read_variants(&shop).await;
         for sku in ["S0", "S1", "S2", "S3", "S4", "S5"] {
             assert_eq!(variants[sku], expected[sku], "{query}");
         }
-        shop.import("", &file).await;
+        import(&shop, "", &file).await;
 
         let mut exported = export(&shop.key, query).await;
-        let report = shop.import("", &exported).await;
+        let report = import(&shop, "", &exported).await;
         assert_eq!(report[0]["summary"]["unchanged"], sales.len(), "{report:?}");
-        shop.clear().await;
+        clear(&shop).await;
         if query == "format=csv" {
             // A row with an id and a version cannot create a product.
             let without_ids = |row: &str| format!("{}\n", row.splitn(3, ',').last().unwrap());
             exported = exported.lines().map(without_ids).collect();
         }
-        shop.import("", &exported).await;
-        assert_eq!(shop.variants().await, expected, "{query}");
+        import(&shop, "", &exported).await;
+        assert_eq!(read_variants(&shop).await, expected, "{query}");
     }
 }
 
@@ -395,10 +361,10 @@ async fn run_cases(shop: &Shop, cases: &str) {
         let mut steps = case.split("\n>");
         let title = steps.next().unwrap();
         for step in steps {
-            let missed = shop.step(step).await;
+            let missed = run_step(shop, step).await;
             failures.extend(missed.first().map(|miss| format!("{title}\n  {miss}")));
         }
-        shop.clear().await;
+        clear(shop).await;
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
@@ -406,16 +372,15 @@ async fn run_cases(shop: &Shop, cases: &str) {
 async fn a_copy_in_another_batch_leaves_the_sku_to_the_original(shop: Shop) {
     let header = "Handle,Title,SKU,Price";
     let original = "mug,Mug,100,9";
-    shop.import("currency=EUR", &format!("{header}\n{original}"))
-        .await;
+    import(&shop, "currency=EUR", &format!("{header}\n{original}")).await;
     let between = (0..1_000)
         .map(|n| format!("p{n},P,P{n},1"))
         .collect::<Vec<_>>()
         .join("\n");
     let file = format!("{header}\nmug-copy,Mug,100,5\n{between}\n{original}");
-    let report = shop.import("currency=EUR", &file).await;
+    let report = import(&shop, "currency=EUR", &file).await;
     assert_eq!(report[0]["summary"]["unchanged"], 1, "{report:?}");
-    let variants = shop.variants().await;
+    let variants = read_variants(&shop).await;
     assert_eq!(variants["100"]["product"]["slug"], "mug");
     assert_eq!(variants["mug-copy"]["price"]["amount"], 500);
 }
@@ -427,22 +392,25 @@ async fn an_export_with_bundles_can_be_imported(shop: Shop) {
     let part = crate::world::product("Z-PART", "draft");
     let lines = [kit].into_iter().chain(between).chain([part]);
     let file: String = lines.map(|line| format!("{line}\n")).collect();
-    assert_eq!(shop.import("", &file).await[0]["summary"]["created"], 1_002);
-    let export = shop.world.get_as(&shop.key, "/v1/catalog/export");
-    let report = shop.import("replace=true", &export.read_text().await).await;
+    assert_eq!(
+        import(&shop, "", &file).await[0]["summary"]["created"],
+        1_002
+    );
+    let export = shop.request(Method::GET, "/v1/catalog/export");
+    let report = import(&shop, "replace=true", &export.read_text().await).await;
     assert_eq!(report[0]["summary"]["unchanged"], 1_002, "{report:?}");
     shop.post("/v1/stock/Z-PART/adjustments", json!({"delta": 5}))
         .await;
-    shop.sell("2 A-KIT").await;
-    assert_eq!(shop.variants().await["Z-PART"]["units"], 1);
+    sell(&shop, "2 A-KIT").await;
+    assert_eq!(read_variants(&shop).await["Z-PART"]["units"], 1);
 }
 
 async fn an_inventory_export_needs_the_right_to_change_stock(shop: Shop) {
     let key = shop.world.key(&[Scope::CatalogWrite]).await;
     let file = "Handle,Title,Option1 Name,Option1 Value,SKU,Location,On hand\nmug,Mug,,,,Shop,3";
-    let request = shop.world.post_as(&key, "/v1/catalog/import").body(file);
+    let request = shop.post_as(&key, "/v1/catalog/import").body(file);
     request.fetch().refused(403, "forbidden").await;
-    assert_eq!(shop.locations().await.as_array().unwrap().len(), 1);
+    assert_eq!(list_locations(&shop).await.as_array().unwrap().len(), 1);
 }
 
 async fn a_product_file_needs_that_right_to_change_existing_stock(shop: Shop) {
@@ -450,11 +418,11 @@ async fn a_product_file_needs_that_right_to_change_existing_stock(shop: Shop) {
     let header =
         "Handle,Title,Option1 Name,Option1 Value,SKU,Price,Inventory quantity,Inventory policy";
     let import = async |row: &str| {
-        let request = shop.world.post_as(&key, "/v1/catalog/import?currency=EUR");
+        let request = shop.post_as(&key, "/v1/catalog/import?currency=EUR");
         request.body(format!("{header}\n{row}")).read_text().await
     };
     import("mug,Mug,Title,Default Title,,5,7,deny").await;
-    let before = shop.variants().await;
+    let before = read_variants(&shop).await;
     assert_eq!(before["mug"]["units"], 7);
     for row in [
         "mug,Mug,Title,Default Title,,5,7,continue",
@@ -462,38 +430,32 @@ async fn a_product_file_needs_that_right_to_change_existing_stock(shop: Shop) {
     ] {
         let report = import(row).await;
         assert!(report.contains("stock:write"), "{report}");
-        assert_eq!(shop.variants().await, before, "{row}");
+        assert_eq!(read_variants(&shop).await, before, "{row}");
     }
 }
 
 async fn an_edited_export_sets_only_the_edited_quantities(shop: Shop) {
     let file = "sku,name,price,status,quantity\nA,Lamp,9,active,5\nB,Bowl,9,active,3";
-    shop.import("currency=EUR", file).await;
-    let export = shop
-        .world
-        .get_as(&shop.key, "/v1/catalog/export?format=csv");
+    import(&shop, "currency=EUR", file).await;
+    let export = shop.request(Method::GET, "/v1/catalog/export?format=csv");
     let edited = export.read_text().await.replace(",EUR,3,,", ",EUR,3,8,");
-    shop.sell("5 A").await;
-    let report = shop.import("set_stock=true", &edited).await;
+    sell(&shop, "5 A").await;
+    let report = import(&shop, "set_stock=true", &edited).await;
     assert_eq!(report[0]["summary"]["failed"], 0, "{report:?}");
-    let variants = shop.variants().await;
+    let variants = read_variants(&shop).await;
     assert_eq!(variants["A"]["units"], Value::Null);
     assert_eq!(variants["B"]["units"], 8);
 }
 
 async fn the_same_sheet_never_applies_twice(shop: Shop) {
     let file = "sku,name,price,status\nA,Lamp,9,active\nB,Bowl,9,active";
-    shop.import("currency=EUR", file).await;
+    import(&shop, "currency=EUR", file).await;
     let export_and_enter_8 = async || {
-        let export = shop
-            .world
-            .get_as(&shop.key, "/v1/catalog/export?format=csv");
+        let export = shop.request(Method::GET, "/v1/catalog/export?format=csv");
         export.read_text().await.replace(",EUR,0,,'", ",EUR,0,8,'")
     };
     let import = async |sheet: &str, expected: &str| {
-        let missed = shop
-            .step(&format!("set_stock=true\n{sheet}{expected}"))
-            .await;
+        let missed = run_step(&shop, &format!("set_stock=true\n{sheet}{expected}")).await;
         assert_eq!(missed, [""; 0]);
     };
     let sheet = export_and_enter_8().await;
@@ -502,8 +464,8 @@ async fn the_same_sheet_never_applies_twice(shop: Shop) {
         .await;
     import(&sheet, "= 0/1/1/0\n=A units 8").await;
     import(&sheet, "= 0/0/2/0").await;
-    shop.sell("8 A").await;
-    shop.sell("8 B").await;
+    sell(&shop, "8 A").await;
+    sell(&shop, "8 B").await;
     import(
         &sheet,
         "= 0/0/0/2\n! counted or imported since\n=A units null\n=B units null",
@@ -515,24 +477,26 @@ async fn the_same_sheet_never_applies_twice(shop: Shop) {
 async fn an_export_has_the_quantity_again_when_the_other_location_is_deleted(shop: Shop) {
     let export = async || {
         let path = "/v1/catalog/export?format=csv";
-        shop.world.get_as(&shop.key, path).read_text().await
+        shop.request(Method::GET, path).read_text().await
     };
-    shop.import("currency=EUR", "sku,name,price,quantity\nA,Lamp,9,5")
-        .await;
-    shop.send(r#"PUT /v1/locations/depot {"name": "Depot"}"#)
-        .await;
+    import(&shop, "currency=EUR", "sku,name,price,quantity\nA,Lamp,9,5").await;
+    send_line(&shop, r#"PUT /v1/locations/depot {"name": "Depot"}"#).await;
     let transfer = |from, to| json!({"from": from, "to": to, "quantity": 2});
     for body in [transfer("default", "depot"), transfer("depot", "default")] {
         shop.post("/v1/stock/A/transfers", body).await;
         assert!(export().await.contains(",EUR,,,"));
     }
-    shop.send("DELETE /v1/locations/depot").await;
+    send_line(&shop, "DELETE /v1/locations/depot").await;
     assert!(export().await.contains(",EUR,5,,"));
 }
 
 async fn the_rows_of_a_sku_apply_in_every_batch(shop: Shop) {
-    shop.import("currency=EUR", "Handle,Title,SKU,Price\nmug,Mug,MUG,9")
-        .await;
+    import(
+        &shop,
+        "currency=EUR",
+        "Handle,Title,SKU,Price\nmug,Mug,MUG,9",
+    )
+    .await;
     let between = "gone,Gone,Title,Default Title,,Store,0,0,0,0\n".repeat(600);
     let step = format!(
         "\nHandle,Title,Option1 Name,Option1 Value,SKU,Location,Unavailable,Committed,Available,On hand\n\
@@ -542,14 +506,14 @@ async fn the_rows_of_a_sku_apply_in_every_batch(shop: Shop) {
          = 0/2/0/600\n\
          =MUG units 14; confirmed 5; unsellable/depot-unavailable 1"
     );
-    assert_eq!(shop.step(&step).await, [""; 0]);
+    assert_eq!(run_step(&shop, &step).await, [""; 0]);
 }
 
 async fn a_dry_run_lists_the_orders_that_it_would_replace(shop: Shop) {
     let file = |units| format!("Handle,Title,SKU,Price,Inventory quantity\nmug,Mug,MUG,9,{units}");
-    shop.import("currency=EUR", &file(-5)).await;
+    import(&shop, "currency=EUR", &file(-5)).await;
     let query = "currency=EUR&set_stock=true&dry_run=true";
-    let report = shop.import(query, &file(0)).await;
+    let report = import(&shop, query, &file(0)).await;
     assert_eq!(report[0]["summary"]["updated"], 1);
     assert_eq!(
         report[0]["changes"][0]["fields"],
@@ -560,8 +524,7 @@ async fn a_dry_run_lists_the_orders_that_it_would_replace(shop: Shop) {
 async fn a_failed_rename_writes_off_nothing(shop: Shop) {
     let import = async |row: &str| {
         let header = "Handle,Title,Option1 Name,Option1 Value,SKU,Price,Inventory quantity";
-        shop.import("currency=EUR", &format!("{header}\n{row}"))
-            .await
+        import(&shop, "currency=EUR", &format!("{header}\n{row}")).await
     };
     import("mug,Mug,Title,Default Title,,5,7").await;
     // An import may not write off the units that the new SKU has without a product.
@@ -569,5 +532,5 @@ async fn a_failed_rename_writes_off_nothing(shop: Shop) {
     orphans.await.unwrap();
     let report = import("mug,Mug,Color,Red,,5,1").await;
     assert_eq!(report[1]["summary"]["failed"], 1, "{report:?}");
-    assert_eq!(shop.variants().await["mug"]["units"], 7);
+    assert_eq!(read_variants(&shop).await["mug"]["units"], 7);
 }

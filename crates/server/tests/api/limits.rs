@@ -1,13 +1,13 @@
 //! Limits on size, concurrency and time.
 
 use reqwest::StatusCode;
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{Fetch as _, assert_contains, eventually, id_of, problem};
 use stanchion_web::HttpConfig;
 use stanchion_web::auth::Scope;
 
 use crate::listener::begun;
 use crate::raw::Raw;
-use crate::world::{Fetch as _, Options, RENDITION, SOON, World, client, id_of, problem};
+use crate::world::{Options, RENDITION, SOON, World, client};
 
 /// A request that keeps its permit, because its body is incomplete.
 pub(crate) fn half_a_post(key: &str) -> String {
@@ -42,14 +42,14 @@ async fn excess_requests_are_rejected_immediately_but_probes_succeed() {
     let key = world.key(&[Scope::CatalogWrite]).await;
     let holder = Raw::open(world.address, half_a_post(&key)).await;
     let busy = StatusCode::SERVICE_UNAVAILABLE;
-    world.wait_for_status("/v1/stock/A", busy).await;
-    let refused = world.get("/v1/products").fetch().await;
+    world.wait_for_status("/v1/stock/A", busy.as_u16()).await;
+    let refused = world.visit("/v1/products").fetch().await;
     assert_eq!(refused.headers()["retry-after"], "1");
     problem(refused, "overloaded").await;
-    assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
-    assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/healthz").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/readyz").status().await, StatusCode::OK);
     drop(holder);
-    world.wait_for_status("/v1/products", StatusCode::OK).await;
+    world.wait_for_status("/v1/products", 200).await;
 }
 
 #[tokio::test]
@@ -59,7 +59,7 @@ async fn a_stream_keeps_its_permit_until_its_end() {
     let holder = begun(&world, 1000).await;
     let export = || world.get_as(&key, "/v1/catalog/export");
     problem(export().fetch().await, "overloaded").await;
-    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/v1/products").status().await, StatusCode::OK);
     drop(holder);
     eventually("the permit is released", SOON, || async {
         export().status().await == StatusCode::OK
@@ -84,12 +84,12 @@ async fn a_download_keeps_its_permit_until_its_end() {
     let mut holder = Raw::open(world.address, request).await;
     let head = holder.until("\r\n\r\n").await;
     assert!(head.starts_with("HTTP/1.1 200"), "{head}");
-    let refused = world.get(RENDITION).fetch().await;
+    let refused = world.visit(RENDITION).fetch().await;
     assert_eq!(refused.headers()["retry-after"], "1");
     problem(refused, "overloaded").await;
-    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/v1/products").status().await, StatusCode::OK);
     drop(holder);
-    world.wait_for_status(RENDITION, StatusCode::OK).await;
+    world.wait_for_status(RENDITION, 200).await;
 }
 
 #[tokio::test]
@@ -103,16 +103,16 @@ async fn a_stalled_download_is_aborted() {
     let holder = client().http2_prior_knowledge().build().unwrap();
     let held = holder.get(world.url(RENDITION)).fetch().await;
     assert_eq!(held.status(), StatusCode::OK);
-    world.wait_for_status(RENDITION, StatusCode::OK).await;
+    world.wait_for_status(RENDITION, 200).await;
     assert!(held.bytes().await.is_err(), "the download is aborted");
 }
 
 #[tokio::test]
 async fn downloads_do_not_block_other_requests() {
     let world = with_large_rendition(|http| http.max_in_flight = 1).await;
-    let held = world.get(RENDITION).fetch().await;
+    let held = world.visit(RENDITION).fetch().await;
     assert_eq!(held.status(), StatusCode::OK);
-    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/v1/products").status().await, StatusCode::OK);
     drop(held);
 }
 
@@ -129,7 +129,7 @@ async fn too_many_or_too_large_headers_are_rejected() {
             "{response}"
         );
     }
-    assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/healthz").status().await, StatusCode::OK);
 }
 
 #[tokio::test]

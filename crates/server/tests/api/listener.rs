@@ -5,13 +5,13 @@ use std::time::Duration;
 use axum::extract::Request;
 use axum::routing::post;
 use reqwest::{ClientBuilder, Response, StatusCode, Version};
-use stanchion_testkit::{Certificate, TempDir, assert_contains};
+use stanchion_testkit::{Certificate, Fetch as _, TempDir, assert_contains, problem};
 use stanchion_web::auth::Scope;
 use stanchion_web::{Drained, HttpConfig, Listener};
 use tokio_util::sync::CancellationToken;
 
 use crate::raw::Raw;
-use crate::world::{Fetch as _, SOON, World, client, header, problem};
+use crate::world::{SOON, World, client, header};
 
 /// Lists the products, and checks that the client gets them with this version of HTTP.
 async fn list(world: &World, client: ClientBuilder, version: Version) -> Response {
@@ -82,7 +82,7 @@ async fn requests_in_flight_are_completed_before_the_server_stops() {
     let mut raw = begun(&world, 8).await;
     let mut idle = Raw::connect(world.address).await;
     world.draining.begin();
-    problem(world.get("/readyz").fetch().await, "unavailable").await;
+    problem(world.visit("/readyz").fetch().await, "unavailable").await;
     world.stop.cancel();
     assert_eq!(idle.rest().await, "", "an idle connection is closed");
     raw.send("bad\n").await;

@@ -12,18 +12,17 @@ mod words;
 
 use reqwest::Method;
 use serde_json::Value;
-
-use crate::world::{Fetch as _, World};
+use stanchion_testkit::{ApiClient, Fetch as _};
 
 /// Creates a locale, or changes its status or some of its labels.
-pub(crate) async fn put_locale(world: &World, editor: &str, tag: &str, fields: Value) -> Value {
+pub(crate) async fn put_locale(client: &ApiClient, tag: &str, fields: Value) -> Value {
     let path = format!("/v1/locales/{tag}");
-    let stored = world.get_as(editor, &path).fetch().await;
-    let mut put = world.request(Method::PUT, &path);
+    let stored = client.request(Method::GET, &path).fetch().await;
+    let mut put = client.request(Method::PUT, &path);
     if let Some(etag) = stored.headers().get("etag") {
         put = put.header("if-match", etag);
     }
-    let response = put.bearer_auth(editor).json(&fields).fetch().await;
+    let response = put.json(&fields).fetch().await;
     let status = response.status();
     let locale = response.json().await.unwrap();
     assert!(status.is_success(), "{locale}");

@@ -4,24 +4,6 @@
     reason = "the lint knows functions marked as tests, not the ones that they share"
 )]
 
-/// Defines a test for each case on each database. A case is an `async fn` with a server, or with a type that implements
-/// [`world::FromWorld`].
-macro_rules! on_both_databases {
-    ($($case:ident)+) => {
-        on_both_databases! { #[cfg(test)] sqlite(false) $($case)+ }
-        on_both_databases! { #[ignore = "needs PostgreSQL"] postgres(true) $($case)+ }
-    };
-    (#[$mark:meta] $database:ident($on_postgres:literal) $($case:ident)+) => {
-        mod $database {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            #[$mark]
-            async fn $case() {
-                super::$case(crate::world::on($on_postgres).await).await;
-            })+
-        }
-    };
-}
-
 mod access;
 mod audit_log;
 mod bad_input;
@@ -69,6 +51,7 @@ mod search;
 mod sent_back;
 mod service;
 mod shared_commits;
+mod shop;
 mod sku_changes;
 mod slow_clients;
 mod stock;

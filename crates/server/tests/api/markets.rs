@@ -12,18 +12,17 @@ mod sheets;
 
 use reqwest::Method;
 use serde_json::Value;
-
-use crate::world::{Fetch as _, World};
+use stanchion_testkit::{ApiClient, Fetch as _};
 
 /// Creates a market or changes some of its fields, however far its rate moves. The shop must have a currency.
-pub(crate) async fn put_market(world: &World, editor: &str, key: &str, fields: Value) -> Value {
+pub(crate) async fn put_market(client: &ApiClient, key: &str, fields: Value) -> Value {
     let path = format!("/v1/markets/{key}");
-    let stored = world.get_as(editor, &path).fetch().await;
-    let mut put = world.request(Method::PUT, &format!("{path}?force=true"));
+    let stored = client.request(Method::GET, &path).fetch().await;
+    let mut put = client.request(Method::PUT, &format!("{path}?force=true"));
     if let Some(tag) = stored.headers().get("etag") {
         put = put.header("if-match", tag);
     }
-    let response = put.bearer_auth(editor).json(&fields).fetch().await;
+    let response = put.json(&fields).fetch().await;
     let status = response.status();
     let market = response.json().await.unwrap();
     assert!(status.is_success(), "{market}");

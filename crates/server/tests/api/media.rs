@@ -4,10 +4,11 @@ use reqwest::header::{
     ACCEPT_RANGES, CACHE_CONTROL, CONTENT_LENGTH, CONTENT_RANGE, ETAG, IF_NONE_MATCH, RANGE,
 };
 use reqwest::{Method, StatusCode};
+use stanchion_testkit::{Fetch as _, problem};
 use stanchion_web::AuthConfig;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, RENDITION, World, problem};
+use crate::world::{Options, RENDITION, World};
 
 const BYTES: u64 = 1_000;
 
@@ -41,7 +42,7 @@ async fn shared_caches_store_only_public_files() {
             if has_key {
                 world.get_as(&key, RENDITION)
             } else {
-                world.get(RENDITION)
+                world.visit(RENDITION)
             }
         };
         for (request, status) in [
@@ -64,7 +65,7 @@ async fn if_none_match_takes_precedence_over_range() {
     let world = world(true).await;
     for known in ["*", &tag(), &format!("\"other\", W/{}", tag())] {
         for range in ["bytes=2-5", "bytes=1000-"] {
-            let request = world.get(RENDITION).header(IF_NONE_MATCH, known);
+            let request = world.visit(RENDITION).header(IF_NONE_MATCH, known);
             let response = request.header(RANGE, range).fetch().await;
             assert_eq!(
                 response.status(),
@@ -74,7 +75,7 @@ async fn if_none_match_takes_precedence_over_range() {
             assert_eq!(response.headers()[ETAG], tag());
         }
     }
-    let request = world.get(RENDITION).header(IF_NONE_MATCH, "\"other\"");
+    let request = world.visit(RENDITION).header(IF_NONE_MATCH, "\"other\"");
     let response = request.header(RANGE, "bytes=2-5").fetch().await;
     assert_eq!(response.status(), StatusCode::PARTIAL_CONTENT);
 }
@@ -109,7 +110,7 @@ async fn a_head_request_ignores_range() {
 async fn an_unsatisfiable_range_returns_the_size_of_the_file() {
     let world = world(true).await;
     for range in ["bytes=1000-", "bytes=5000-6000", "bytes=-0"] {
-        let request = world.get(RENDITION).header(RANGE, range);
+        let request = world.visit(RENDITION).header(RANGE, range);
         let response = request.fetch().await;
         assert_eq!(response.status(), StatusCode::RANGE_NOT_SATISFIABLE);
         assert_eq!(response.headers()[CONTENT_RANGE], "bytes */1000", "{range}");

@@ -12,13 +12,15 @@ use stanchion_kernel::Uuid;
 use stanchion_store::feed::Start;
 use stanchion_store::postgres::{query_scalar, script};
 use stanchion_store::{Backend, StoreError};
-use stanchion_testkit::{eventually, hold};
+use stanchion_testkit::{
+    DatabaseKind, Fetch as _, Fixture as _, eventually, hold, on_both_databases, problem,
+};
 use stanchion_web::auth::{ApiKey, Scope};
 
 use crate::guard::is_cached;
 use crate::limits::half_a_post;
 use crate::raw::Raw;
-use crate::world::{Fetch as _, SOON, World, on, problem, product};
+use crate::world::{SOON, World, product};
 
 const LIST: &str = "/v1/products";
 
@@ -80,7 +82,7 @@ async fn a_write_keeps_its_slot_after_its_client_has_disconnected() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn postgres_ends_a_statement_whose_caller_is_gone() {
-    let world: World = on(true).await;
+    let world = World::on(DatabaseKind::Postgres).await;
     let Backend::Postgres(postgres) = world.store.backend() else {
         panic!("PostgreSQL")
     };
@@ -121,12 +123,12 @@ async fn a_cache_hit_needs_no_permit_and_an_unknown_key_gets_no_query() {
     let key = storefront(&world).await;
     let mut holder = Raw::connect(world.address).await;
     holder.send(half_a_post(&key)).await;
-    let is_full = || async { world.get("/v1/stock/A").status().await == 503 };
+    let is_full = || async { world.visit("/v1/stock/A").status().await == 503 };
     eventually("the only permit is in use", SOON, is_full).await;
-    assert_eq!(world.get(LIST).status().await, 200);
+    assert_eq!(world.visit(LIST).status().await, 200);
     assert_eq!(world.get_as(&key, LIST).status().await, 200);
     let miss = "/v1/products?sku=A";
-    problem(world.get(miss).fetch().await, "overloaded").await;
+    problem(world.visit(miss).fetch().await, "overloaded").await;
     assert_eq!(world.get_as(&key, miss).status().await, 200);
     let id = Uuid::from_u128(1);
     let secret = [0; 32];
@@ -160,7 +162,7 @@ async fn a_storefront_gets_places_in_a_queue_that_is_full_of_anonymous_clients()
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_known_key_waits_for_no_query_and_is_revoked_without_the_feed() {
-    let world: World = on(true).await;
+    let world = World::on(DatabaseKind::Postgres).await;
     let key = storefront(&world).await;
     let Backend::Postgres(postgres) = world.store.backend() else {
         panic!("PostgreSQL")

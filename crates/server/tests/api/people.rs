@@ -11,13 +11,12 @@ mod tracking;
 use reqwest::Method;
 use serde_json::json;
 use stanchion_store::query::Query;
-use stanchion_testkit::SqliteFile;
+use stanchion_testkit::{DatabaseKind, Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::{Access, Scope};
 
-use crate::world::{
-    Fetch as _, FromWorld as _, Options, Pending as _, World, each, id_of, merged, on, product,
-};
-use shop::{Browser, PASSWORD, Shop, person};
+use crate::shop::Shop;
+use crate::world::{Options, World, each, merged, migrated, product};
+use shop::{Browser, PASSWORD, person};
 
 on_both_databases! {
     a_role_decides_what_a_person_can_change
@@ -43,11 +42,11 @@ async fn a_role_decides_what_a_person_can_change(shop: Shop) {
     ] {
         let browser = shop.join(role, role).await;
         let requests = [
-            shop.request(&browser, Method::POST, "/v1/products")
+            shop.in_browser(&browser, Method::POST, "/v1/products")
                 .json(&product(role, "active")),
-            shop.request(&browser, Method::POST, "/v1/stock/LAMP/adjustments")
+            shop.in_browser(&browser, Method::POST, "/v1/stock/LAMP/adjustments")
                 .json(&json!({"delta": 1})),
-            shop.request(&browser, Method::GET, "/v1/people"),
+            shop.in_browser(&browser, Method::GET, "/v1/people"),
         ];
         for (request, status) in requests.into_iter().zip(expected) {
             assert_eq!(request.status().await.as_u16(), status, "{role}");
@@ -64,7 +63,10 @@ async fn a_viewer_reads_and_is_refused_by_every_write(shop: Shop) {
     shop.world.product(&shop.key, "LAMP", "active").await;
     let viewer = shop.join("vic", "viewer").await;
     for path in ["/v1/products", "/v1/stock/LAMP", "/v1/reservations"] {
-        shop.request(&viewer, Method::GET, path).fetch().ok().await;
+        shop.in_browser(&viewer, Method::GET, path)
+            .fetch()
+            .ok()
+            .await;
     }
     // The other routes are public, or concern only the caller's own sessions.
     let writes = shop.world.routes.iter().filter(|route| {
@@ -76,7 +78,7 @@ async fn a_viewer_reads_and_is_refused_by_every_write(shop: Shop) {
     });
     for route in writes {
         let path = route.path.replace(['{', '}'], "");
-        let request = shop.request(&viewer, route.method.parse().unwrap(), &path);
+        let request = shop.in_browser(&viewer, route.method.parse().unwrap(), &path);
         assert_eq!(request.status().await, 403, "{} {path}", route.method);
     }
 }
@@ -84,7 +86,7 @@ async fn a_viewer_reads_and_is_refused_by_every_write(shop: Shop) {
 async fn a_link_works_once_until_it_expires_or_is_replaced(shop: Shop) {
     let replaced = shop.invite(&shop.key, "ed", "editor").created().await;
     let path = format!("/v1/people/{}/password-link", id_of(&replaced["person"]));
-    let expired = shop.world.post_as(&shop.key, &path).fetch().created().await;
+    let expired = shop.request(Method::POST, &path).fetch().created().await;
     shop.use_link(&replaced, PASSWORD)
         .refused(404, "not-found")
         .await;
@@ -93,7 +95,7 @@ async fn a_link_works_once_until_it_expires_or_is_replaced(shop: Shop) {
         .refused(404, "not-found")
         .await;
 
-    let link = shop.world.post_as(&shop.key, &path).fetch().created().await;
+    let link = shop.request(Method::POST, &path).fetch().created().await;
     for weak in [
         "too short",
         "abababababababab",
@@ -117,7 +119,7 @@ async fn a_session_ends_when_it_is_idle_old_or_signed_out(shop: Shop) {
     let active = Browser::new(shop.sign_in("ED", PASSWORD).fetch().await).await;
     for hour in 0..12 {
         assert_eq!(shop.is_signed_in(&idle).await, hour < 2);
-        let extend = shop.request(&active, Method::POST, "/v1/session/extend");
+        let extend = shop.in_browser(&active, Method::POST, "/v1/session/extend");
         assert_eq!(extend.status().await, 204);
         shop.pass_hours(1).await;
     }
@@ -125,7 +127,7 @@ async fn a_session_ends_when_it_is_idle_old_or_signed_out(shop: Shop) {
 
     let leaving = Browser::new(shop.sign_in("ed", PASSWORD).fetch().await).await;
     assert_eq!(
-        shop.request(&leaving, Method::DELETE, "/v1/session")
+        shop.in_browser(&leaving, Method::DELETE, "/v1/session")
             .status()
             .await,
         204
@@ -137,12 +139,13 @@ async fn a_new_password_ends_the_old_one_and_its_sessions(shop: Shop) {
     let old = shop.join("ed", "editor").await;
     let change = |password: &str| {
         let body = json!({"email": "ed@shop.example", "password": password, "new_password": "walnut comet harbor"});
-        shop.request(&old, Method::POST, "/v1/session").json(&body)
+        shop.in_browser(&old, Method::POST, "/v1/session")
+            .json(&body)
     };
     assert_eq!(change("a session is not enough").status().await, 401);
     let common = json!({"email": "ed@shop.example", "password": PASSWORD, "new_password": "manchesterunited"});
     let weaken = shop
-        .request(&old, Method::POST, "/v1/session")
+        .in_browser(&old, Method::POST, "/v1/session")
         .json(&common);
     weaken.fetch().invalid_at("/new_password").await;
     let new = Browser::new(change(PASSWORD).fetch().await).await;
@@ -159,9 +162,9 @@ async fn the_last_owner_stays_even_if_two_leave_at_once(shop: Shop) {
     let ann = shop.join("ann", "owner").await;
     let bob = shop.join("bob", "owner").await;
     shop.invite(&shop.key, "pending", "owner").created().await;
-    let remove = shop.request(&ann, Method::DELETE, &ann.path);
+    let remove = shop.in_browser(&ann, Method::DELETE, &ann.path);
     let demote = shop
-        .request(&bob, Method::PATCH, &bob.path)
+        .in_browser(&bob, Method::PATCH, &bob.path)
         .json(&json!({"role": "editor"}));
     let (removed, demoted) = tokio::join!(remove.status(), demote.status());
     let mut statuses = [removed.as_u16(), demoted.as_u16()];
@@ -225,7 +228,7 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
     let max = shop.join("max", "owner").await;
     let body = json!({"name": "spare", "scopes": Scope::ALL.map(Scope::as_str)});
     let spare = shop
-        .request(&max, Method::POST, "/v1/keys")
+        .in_browser(&max, Method::POST, "/v1/keys")
         .json(&body)
         .fetch()
         .created()
@@ -246,7 +249,7 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
     ] {
         for (owner, path) in [(&max, path.to_owned()), (&ann, format!("{path}-of-ann"))] {
             let status = shop
-                .request(owner, Method::PUT, &path)
+                .in_browser(owner, Method::PUT, &path)
                 .json(&body)
                 .status()
                 .await;
@@ -254,18 +257,18 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
         }
     }
     let ed = shop.join("ed", "editor").await;
-    let promote = shop.request(&max, Method::PATCH, &ed.path);
+    let promote = shop.in_browser(&max, Method::PATCH, &ed.path);
     promote.json(&json!({"role": "owner"})).fetch().ok().await;
     let eve = shop.join("eve", "editor").await;
     let reset = format!("{}/password-link", eve.path);
     let reset = shop
-        .request(&max, Method::POST, &reset)
+        .in_browser(&max, Method::POST, &reset)
         .fetch()
         .created()
         .await;
 
     let removed = shop
-        .request(&ann, Method::DELETE, &max.path)
+        .in_browser(&ann, Method::DELETE, &max.path)
         .fetch()
         .ok()
         .await;
@@ -279,10 +282,10 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
         .refused(404, "not-found")
         .await;
 
-    let revoke = shop.request(&ann, Method::DELETE, &format!("/v1/keys/{}", id_of(&spare)));
+    let revoke = shop.in_browser(&ann, Method::DELETE, &format!("/v1/keys/{}", id_of(&spare)));
     assert_eq!(revoke.status().await, 204);
     let details = shop
-        .request(&ann, Method::GET, &max.path)
+        .in_browser(&ann, Method::GET, &max.path)
         .fetch()
         .ok()
         .await;
@@ -302,7 +305,7 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
 
 #[tokio::test]
 async fn no_mitigation_keeps_an_owner_from_signing_in_to_end_it() {
-    let shop: Shop = on(false).await;
+    let shop = Shop::start().await;
     let link = shop.invite(&shop.key, "ann", "owner").created().await;
     for (name, effect) in [
         ("frozen", json!({"switch": "read-only", "enabled": true})),
@@ -312,14 +315,12 @@ async fn no_mitigation_keeps_an_owner_from_signing_in_to_end_it() {
         ),
     ] {
         let body = merged(effect, &json!({"ttl_seconds": 600, "reason": "test"}));
-        let start = shop
-            .world
-            .request(Method::PUT, &format!("/v1/mitigations/{name}"));
-        start.bearer_auth(&shop.key).json(&body).fetch().ok().await;
+        let start = shop.request(Method::PUT, &format!("/v1/mitigations/{name}"));
+        start.json(&body).fetch().ok().await;
     }
     shop.use_link(&link, PASSWORD).created().await;
     let ann = Browser::new(shop.sign_in("ann", PASSWORD).fetch().await).await;
-    let end = shop.request(&ann, Method::DELETE, "/v1/mitigations/closed");
+    let end = shop.in_browser(&ann, Method::DELETE, "/v1/mitigations/closed");
     assert!(end.status().await.is_success());
 }
 
@@ -333,7 +334,7 @@ async fn a_role_from_a_later_release_is_listed_and_kept_but_grants_nothing(shop:
     update.execute(&world.store).await.unwrap();
     let ed = Browser::new(shop.sign_in("ed", PASSWORD).fetch().await).await;
     let current = shop
-        .request(&ed, Method::GET, "/v1/keys/current")
+        .in_browser(&ed, Method::GET, "/v1/keys/current")
         .fetch()
         .ok()
         .await;
@@ -350,7 +351,7 @@ async fn a_role_from_a_later_release_is_listed_and_kept_but_grants_nothing(shop:
 async fn a_reset_shuts_out_a_thief_at_once_but_not_the_last_owner(shop: Shop) {
     let ann = shop.join("ann", "owner").await;
     let ed = shop.join("ed", "editor").await;
-    let reset = |path: &str| shop.request(&ann, Method::POST, &format!("{path}/password-link"));
+    let reset = |path: &str| shop.in_browser(&ann, Method::POST, &format!("{path}/password-link"));
     reset(&ed.path).fetch().created().await;
     assert!(!shop.is_signed_in(&ed).await);
     assert_eq!(shop.sign_in("ed", PASSWORD).status().await, 401);
@@ -359,13 +360,13 @@ async fn a_reset_shuts_out_a_thief_at_once_but_not_the_last_owner(shop: Shop) {
 
 #[tokio::test]
 async fn a_temporary_key_leads_to_no_access_outside_its_process() {
-    let file = SqliteFile::temporary();
-    let other = Shop::from_world(World::over(&file.url(), Options::default()).await).await;
-    let mut demo = Shop::from_world(World::over(&file.url(), Options::default()).await).await;
-    demo.key = demo.temporary_key().await;
+    let file = migrated(DatabaseKind::Sqlite).await;
+    let other = Shop::new(World::over(&file.url(), Options::default()).await).await;
+    let mut demo = Shop::new(World::over(&file.url(), Options::default()).await).await;
+    demo.client.key = demo.temporary_key().await;
 
     let max = demo.join("max", "owner").await;
-    let post = |path: &str| demo.request(&max, Method::POST, path);
+    let post = |path: &str| demo.in_browser(&max, Method::POST, path);
     let spare = json!({"name": "spare", "scopes": ["ops"]});
     let spare = post("/v1/keys").json(&spare).fetch().created().await;
     let link = post("/v1/people")
@@ -375,9 +376,7 @@ async fn a_temporary_key_leads_to_no_access_outside_its_process() {
         .await;
     for (shop, works) in [(&other, false), (&demo, true)] {
         assert_eq!(shop.is_signed_in(&max).await, works);
-        let with_spare = shop
-            .world
-            .get_as(spare["key"].as_str().unwrap(), "/v1/people");
+        let with_spare = shop.get_as(spare["key"].as_str().unwrap(), "/v1/people");
         for status in [
             with_spare.status().await,
             shop.sign_in("max", PASSWORD).status().await,
@@ -387,6 +386,6 @@ async fn a_temporary_key_leads_to_no_access_outside_its_process() {
         }
     }
     let lasting = other.join("ed", "editor").await;
-    let promote = demo.request(&max, Method::PATCH, &lasting.path);
+    let promote = demo.in_browser(&max, Method::PATCH, &lasting.path);
     assert_eq!(promote.json(&json!({"role": "owner"})).status().await, 403);
 }

@@ -8,12 +8,13 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_shop::CacheSection;
 use stanchion_storefront::CatalogCache;
-use stanchion_testkit::{Postgres, TempDir, eventually};
+use stanchion_testkit::{
+    DatabaseKind, Fetch as _, Fixture, Pending as _, TestDatabase, eventually, id_of,
+    on_both_databases, problem,
+};
 use stanchion_web::auth::Scope;
 
-use crate::world::{
-    Fetch as _, Options, Pending as _, SOON, World, header, id_of, merged, problem, product,
-};
+use crate::world::{Options, SOON, World, header, merged, migrated, migrated_postgres, product};
 
 /// Two servers with one database. They read the change feed only for requests that need it.
 async fn two_servers(url: &str) -> [World; 2] {
@@ -38,7 +39,7 @@ async fn two_servers(url: &str) -> [World; 2] {
 }
 
 async fn status_of(world: &World, path: &str) -> String {
-    let response = world.get(path).fetch().await;
+    let response = world.visit(path).fetch().await;
     assert_eq!(response.status(), StatusCode::OK);
     cache_status(&response).to_owned()
 }
@@ -47,13 +48,28 @@ fn cache_status(response: &reqwest::Response) -> &str {
     response.headers()["cache-status"].to_str().unwrap()
 }
 
-struct Shop {
+/// Two servers that sell one lamp.
+struct Cluster {
     servers: [World; 2],
     writer: String,
+    /// Path of the lamp.
     path: String,
+    /// The database, unless the test owns it.
+    _database: Option<TestDatabase>,
 }
 
-impl Shop {
+impl Fixture for Cluster {
+    async fn on(kind: DatabaseKind) -> Self {
+        let database = migrated(kind).await;
+        let cluster = Self::open(&database.url()).await;
+        Self {
+            _database: Some(database),
+            ..cluster
+        }
+    }
+}
+
+impl Cluster {
     async fn open(url: &str) -> Self {
         let servers = two_servers(url).await;
         let scopes = [Scope::CatalogWrite, Scope::StockWrite];
@@ -64,6 +80,7 @@ impl Shop {
             servers,
             writer,
             path,
+            _database: None,
         }
     }
 
@@ -104,7 +121,7 @@ impl Shop {
 
     /// Name of the product on a server.
     async fn name(&self, server: usize, headers: &[(&'static str, &str)]) -> String {
-        let mut request = self.servers[server].get(&self.path);
+        let mut request = self.servers[server].visit(&self.path);
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
@@ -118,50 +135,54 @@ fn tag(response: &reqwest::Response) -> String {
     response.headers()["etag"].to_str().unwrap().to_owned()
 }
 
-async fn a_server_returns_its_writes_and_those_that_a_client_names(shop: Shop) {
-    for server in &shop.servers {
+async fn a_server_returns_its_writes_and_those_that_a_client_names(cluster: Cluster) {
+    for server in &cluster.servers {
         // The server reads the feed first, so that no later notification removes the entry.
-        let request = server.get(&shop.path).header("cache-control", "no-cache");
+        let request = server
+            .visit(&cluster.path)
+            .header("cache-control", "no-cache");
         assert_eq!(cache_status(&request.fetch().await), "stanchion; fwd=miss");
-        assert_eq!(status_of(server, &shop.path).await, "stanchion; hit");
+        assert_eq!(status_of(server, &cluster.path).await, "stanchion; hit");
     }
     for round in 0..5 {
         let new = format!("Lamp {round}");
-        let renamed = shop.rename(0, "*", &new).await;
-        assert_eq!(shop.name(0, &[]).await, new, "read after write");
+        let renamed = cluster.rename(0, "*", &new).await;
+        assert_eq!(cluster.name(0, &[]).await, new, "read after write");
         let newer = tag(&renamed);
         assert_eq!(
-            shop.name(1, &[("if-none-match", "\"1\", W/\"2\"")]).await,
+            cluster
+                .name(1, &[("if-none-match", "\"1\", W/\"2\"")])
+                .await,
             new
         );
-        let written = tag(&shop.rename(0, &newer, "Written").await);
+        let written = tag(&cluster.rename(0, &newer, "Written").await);
         let headers = [("if-none-match", written.as_str())];
-        assert_eq!(shop.name(1, &headers).await, "Written");
-        shop.rename(0, &written, "Newest").await;
-        let newest = tag(&shop.servers[0].get(&shop.path).fetch().await);
-        let request = shop.servers[1].get(&shop.path);
+        assert_eq!(cluster.name(1, &headers).await, "Written");
+        cluster.rename(0, &written, "Newest").await;
+        let newest = tag(&cluster.servers[0].visit(&cluster.path).fetch().await);
+        let request = cluster.servers[1].visit(&cluster.path);
         let request = request.header("if-none-match", newest);
         assert_eq!(request.status().await, StatusCode::NOT_MODIFIED);
-        shop.rename(0, "*", &new).await;
-        assert_eq!(shop.name(1, &[("cache-control", "no-cache")]).await, new);
+        cluster.rename(0, "*", &new).await;
+        assert_eq!(cluster.name(1, &[("cache-control", "no-cache")]).await, new);
     }
 }
 
-async fn a_client_can_repeat_a_rejected_write(shop: Shop) {
-    let old = tag(&shop.servers[1].get(&shop.path).fetch().await);
-    shop.rename(0, "*", "New").await;
-    problem(shop.rename(1, &old, "Lost").await, "precondition-failed").await;
-    let present = tag(&shop.servers[1].get(&shop.path).fetch().await);
+async fn a_client_can_repeat_a_rejected_write(cluster: Cluster) {
+    let old = tag(&cluster.servers[1].visit(&cluster.path).fetch().await);
+    cluster.rename(0, "*", "New").await;
+    problem(cluster.rename(1, &old, "Lost").await, "precondition-failed").await;
+    let present = tag(&cluster.servers[1].visit(&cluster.path).fetch().await);
     assert_eq!(
-        shop.rename(1, &present, "Newer").await.status(),
+        cluster.rename(1, &present, "Newer").await.status(),
         StatusCode::OK
     );
 }
 
-async fn lists_are_current_for_callers_that_write_or_revalidate(shop: Shop) {
-    let [server, _] = &shop.servers;
+async fn lists_are_current_for_callers_that_write_or_revalidate(cluster: Cluster) {
+    let [server, _] = &cluster.servers;
     let names = async |key: Option<&str>| {
-        let mut request = server.get("/v1/products");
+        let mut request = server.visit("/v1/products");
         request = match key {
             Some(key) => request.bearer_auth(key),
             None => request,
@@ -170,55 +191,57 @@ async fn lists_are_current_for_callers_that_write_or_revalidate(shop: Shop) {
         page["items"].as_array().unwrap().len()
     };
     assert_eq!(names(None).await, 1);
-    server.product(&shop.writer, "SECOND", "active").await;
-    assert_eq!(names(Some(&shop.writer)).await, 2);
-    let (_, tag) = server.product(&shop.writer, "THIRD", "active").await;
+    server.product(&cluster.writer, "SECOND", "active").await;
+    assert_eq!(names(Some(&cluster.writer)).await, 2);
+    let (_, tag) = server.product(&cluster.writer, "THIRD", "active").await;
     assert!(tag.starts_with('"'));
     // On a busy machine, the first responses can be the old list, but only if they say so.
     let is_current = || async {
-        let request = server.get("/v1/products");
+        let request = server.visit("/v1/products");
         let response = request.header("cache-control", "no-cache").fetch().await;
         let is_stale = cache_status(&response).ends_with("detail=stale");
         assert!(is_stale || response.text().await.unwrap().contains("THIRD"));
         !is_stale
     };
     eventually("the list is loaded again", SOON, is_current).await;
-    server.product(&shop.writer, "FOURTH", "active").await;
-    let outdated = server.get("/v1/products").fetch().await;
+    server.product(&cluster.writer, "FOURTH", "active").await;
+    let outdated = server.visit("/v1/products").fetch().await;
     assert_eq!(cache_status(&outdated), "stanchion; hit; detail=updating");
 }
 
-async fn an_announced_change_can_be_read(shop: Shop) {
-    let server = &shop.servers[1];
+async fn an_announced_change_can_be_read(cluster: Cluster) {
+    let server = &cluster.servers[1];
     let reader = server.key(&[Scope::ChangesRead]).await;
     let changes = async |after: &str| {
         let path = format!("/v1/changes?topic=product&after={after}");
-        server.get(&path).bearer_auth(&reader).read_json().await
+        server.visit(&path).bearer_auth(&reader).read_json().await
     };
     let mut page = changes("now").await;
     for round in 0..3 {
-        let cached = server.get(&shop.path).header("cache-control", "no-cache");
+        let cached = server
+            .visit(&cluster.path)
+            .header("cache-control", "no-cache");
         assert_eq!(cached.status().await, StatusCode::OK);
         let new = format!("Lamp {round}");
-        shop.rename(0, "*", &new).await;
+        cluster.rename(0, "*", &new).await;
         page = changes(page["next_cursor"].as_str().unwrap()).await;
         assert_eq!(page["items"].as_array().unwrap().len(), 1, "{page}");
-        assert_eq!(shop.name(1, &[]).await, new);
+        assert_eq!(cluster.name(1, &[]).await, new);
     }
 }
 
-async fn a_change_evicts_only_the_pages_that_show_it(shop: Shop) {
-    let server = &shop.servers[0];
-    let lamp = shop.path.as_str();
+async fn a_change_evicts_only_the_pages_that_show_it(cluster: Cluster) {
+    let server = &cluster.servers[0];
+    let lamp = cluster.path.as_str();
     let components = json!({"components": [{"sku": "LAMP", "quantity": 1}]});
-    let kit = shop.create("KIT", components).await;
+    let kit = cluster.create("KIT", components).await;
     let kit = kit.as_str();
-    shop.create("DESK", json!({"slug": "desk"})).await;
+    cluster.create("DESK", json!({"slug": "desk"})).await;
     let desk = "/v1/products/desk";
     let all = [lamp, kit, desk];
-    assert_eq!(shop.missing(&all).await, all);
+    assert_eq!(cluster.missing(&all).await, all);
     let availability = async |path: &str| {
-        let page = server.get(path).read_json().await;
+        let page = server.visit(path).read_json().await;
         assert_eq!(page["availability"], page["variants"][0]["availability"]);
         page["availability"].clone()
     };
@@ -227,116 +250,95 @@ async fn a_change_evicts_only_the_pages_that_show_it(shop: Shop) {
     // The other server changes the stock, so only the feed can tell this one.
     for (sku, expected) in [("DESK", vec![desk]), ("LAMP", vec![lamp, kit])] {
         let path = format!("/v1/stock/{sku}/adjustments");
-        let adjust = shop.servers[1].post_as(&shop.writer, &path);
+        let adjust = cluster.servers[1].post_as(&cluster.writer, &path);
         adjust.json(&json!({"delta": 1_000})).fetch().ok().await;
-        assert_eq!(shop.missing(&all).await, expected);
+        assert_eq!(cluster.missing(&all).await, expected);
         for path in expected {
             assert_eq!(availability(path).await, "in_stock");
         }
     }
 
-    shop.patch(lamp, json!({"name": "Light"})).await;
-    shop.create("RUG", json!({"categories": ["rugs"]})).await;
-    assert_eq!(shop.missing(&all).await, [lamp]);
+    cluster.patch(lamp, json!({"name": "Light"})).await;
+    cluster.create("RUG", json!({"categories": ["rugs"]})).await;
+    assert_eq!(cluster.missing(&all).await, [lamp]);
 
-    shop.patch(lamp, json!({"status": "archived"})).await;
+    cluster.patch(lamp, json!({"status": "archived"})).await;
     assert_eq!(availability(kit).await, "sold_out", "read after write");
-    assert!(shop.missing(&[desk]).await.is_empty());
+    assert!(cluster.missing(&[desk]).await.is_empty());
 
     let position = json!({"position": 3});
-    shop.patch("/v1/categories/lamps", position).await;
-    assert!(shop.missing(&[desk]).await.is_empty());
+    cluster.patch("/v1/categories/lamps", position).await;
+    assert!(cluster.missing(&[desk]).await.is_empty());
 
     let name = json!({"name": "Lighting"});
-    shop.patch("/v1/categories/lamps", name).await;
-    let page = server.get(desk).read_json().await;
+    cluster.patch("/v1/categories/lamps", name).await;
+    let page = server.visit(desk).read_json().await;
     assert_eq!(page["breadcrumbs"][0]["name"], "Lighting");
 }
 
-async fn a_slug_leads_to_the_product_that_has_it_or_had_it_last(shop: Shop) {
-    let server = &shop.servers[0];
+async fn a_slug_leads_to_the_product_that_has_it_or_had_it_last(cluster: Cluster) {
+    let server = &cluster.servers[0];
     let old = "/v1/products/old";
     let new = "/v1/products/new";
     for path in [old, new] {
-        problem(server.get(path).fetch().await, "not-found").await;
+        problem(server.visit(path).fetch().await, "not-found").await;
     }
-    shop.patch(&shop.path, json!({"slug": "old"})).await;
+    cluster.patch(&cluster.path, json!({"slug": "old"})).await;
     assert_eq!(status_of(server, old).await, "stanchion; fwd=miss");
-    for path in [old, &shop.path] {
+    for path in [old, &cluster.path] {
         assert_eq!(status_of(server, path).await, "stanchion; hit");
     }
 
-    shop.patch(old, json!({"name": "Light"})).await;
-    status_of(server, &shop.path).await;
+    cluster.patch(old, json!({"name": "Light"})).await;
+    status_of(server, &cluster.path).await;
     assert_eq!(status_of(server, old).await, "stanchion; hit");
 
-    status_of(&shop.servers[1], &shop.path).await;
-    shop.patch(old, json!({"slug": "new"})).await;
-    for server in &shop.servers {
-        assert_eq!(server.get(new).fetch().ok().await["slug"], "new");
-        let moved = server.get(old).fetch().await;
+    status_of(&cluster.servers[1], &cluster.path).await;
+    cluster.patch(old, json!({"slug": "new"})).await;
+    for server in &cluster.servers {
+        assert_eq!(server.json(new).await["slug"], "new");
+        let moved = server.visit(old).fetch().await;
         assert_eq!(moved.status(), StatusCode::MOVED_PERMANENTLY);
         assert_eq!(header(&moved, "location"), "new");
     }
 
-    let desk = shop.create("DESK", json!({"slug": "old"})).await;
-    assert_eq!(server.get(old).fetch().ok().await["name"], "Lamp DESK");
+    let desk = cluster.create("DESK", json!({"slug": "old"})).await;
+    assert_eq!(server.json(old).await["name"], "Lamp DESK");
     let delete = server.overwrite(Method::DELETE, &desk);
-    let status = delete.bearer_auth(&shop.writer).status().await;
+    let status = delete.bearer_auth(&cluster.writer).status().await;
     assert_eq!(status, StatusCode::NO_CONTENT);
-    problem(server.get(old).fetch().await, "not-found").await;
+    problem(server.visit(old).fetch().await, "not-found").await;
 }
 
-async fn only_editors_get_drafts_and_private_fields(shop: Shop) {
-    let server = &shop.servers[0];
+async fn only_editors_get_drafts_and_private_fields(cluster: Cluster) {
+    let server = &cluster.servers[0];
     let old = "/v1/products/old";
     let secret = "/v1/products/secret";
-    let draft = shop.create("DESK", json!({"slug": "old"})).await;
+    let draft = cluster.create("DESK", json!({"slug": "old"})).await;
     status_of(server, old).await;
     let hide = json!({"slug": "secret", "status": "draft"});
-    shop.patch(&draft, hide).await;
-    let as_editor = |path: &str| server.get_as(&shop.writer, path).fetch();
+    cluster.patch(&draft, hide).await;
+    let as_editor = |path: &str| server.get_as(&cluster.writer, path).fetch();
     assert_eq!(as_editor(old).await.status(), StatusCode::MOVED_PERMANENTLY);
     assert_eq!(as_editor(secret).ok().await["status"], "draft");
     assert_eq!(cache_status(&as_editor(secret).await), "stanchion; hit");
     for path in [old, secret, &draft] {
-        problem(server.get(path).fetch().await, "not-found").await;
+        problem(server.visit(path).fetch().await, "not-found").await;
     }
 
     let publish = json!({"status": "active", "cost": 21});
-    shop.patch(&draft, publish).await;
+    cluster.patch(&draft, publish).await;
     assert_eq!(as_editor(secret).ok().await["variants"][0]["cost"], 21);
-    let public = server.get(secret).fetch().await;
+    let public = server.visit(secret).fetch().await;
     assert_eq!(cache_status(&public), "stanchion; hit");
     assert!(!public.text().await.unwrap().contains("cost"));
     let details = format!("{secret}?details=true");
     let detailed = as_editor(&details).await;
     assert_eq!(header(&detailed, "cache-control"), "private, no-store");
-    problem(server.get(&details).fetch().await, "forbidden").await;
+    problem(server.visit(&details).fetch().await, "forbidden").await;
 }
 
-macro_rules! on_both {
-    ($($case:ident)+) => {
-        mod sqlite {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            async fn $case() {
-                let directory = super::TempDir::new().unwrap();
-                let url = format!("sqlite:{}", directory.path().join("shop.db").display());
-                super::$case(super::Shop::open(&url).await).await;
-            })+
-        }
-        mod postgres {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            #[ignore = "needs PostgreSQL"]
-            async fn $case() {
-                let database = super::Postgres::shared().await.empty_database().await;
-                super::$case(super::Shop::open(database.url()).await).await;
-            })+
-        }
-    };
-}
-
-on_both! {
+on_both_databases! {
     a_server_returns_its_writes_and_those_that_a_client_names
     a_client_can_repeat_a_rejected_write
     lists_are_current_for_callers_that_write_or_revalidate
@@ -349,25 +351,28 @@ on_both! {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_manual_change_gives_a_new_etag_that_names_the_same_version() {
-    let database = Postgres::shared().await.empty_database().await;
-    let shop = Shop::open(database.url()).await;
-    let server = &shop.servers[0];
-    let old = tag(&server.get(&shop.path).fetch().await);
+    let database = migrated_postgres().await;
+    let cluster = Cluster::open(database.url()).await;
+    let server = &cluster.servers[0];
+    let old = tag(&server.visit(&cluster.path).fetch().await);
     let change = "UPDATE stanchion_catalog.products SET name = 'Manual'";
     database.psql(change).await;
     CatalogCache::purge(&server.store, None).await.unwrap();
-    let revalidate = |tag: &str| server.get(&shop.path).header("if-none-match", tag);
+    let revalidate = |tag: &str| server.visit(&cluster.path).header("if-none-match", tag);
     let changed = revalidate(&old).header("cache-control", "no-cache");
     let new = tag(&changed.fetch().await);
     assert_eq!(revalidate(&new).status().await, StatusCode::NOT_MODIFIED);
-    assert_eq!(shop.name(0, &[("if-none-match", &old)]).await, "Manual");
-    assert_eq!(shop.rename(0, &old, "New").await.status(), StatusCode::OK);
+    assert_eq!(cluster.name(0, &[("if-none-match", &old)]).await, "Manual");
+    assert_eq!(
+        cluster.rename(0, &old, "New").await.status(),
+        StatusCode::OK
+    );
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_manual_change_of_a_stock_level_gives_a_new_etag() {
-    let database = Postgres::shared().await.empty_database().await;
+    let database = migrated_postgres().await;
     let world = World::over(database.url(), Options::default()).await;
     let key = world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await;
     world.product(&key, "A", "active").await;

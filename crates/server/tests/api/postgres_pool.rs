@@ -10,10 +10,10 @@ use stanchion_catalog::Catalog;
 use stanchion_inventory::Sales;
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_stock::{Adjust, Count};
-use stanchion_testkit::{PgBouncer, Postgres, assert_contains, eventually, within};
+use stanchion_testkit::{Fetch as _, PgBouncer, Postgres, assert_contains, eventually, within};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, SOON, Timeouts, World, open};
+use crate::world::{Options, SOON, Timeouts, World, migrated_postgres, open};
 
 /// More than the connections of the server.
 const WRITES: usize = 20;
@@ -21,7 +21,7 @@ const WRITES: usize = 20;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn products_can_be_read_while_writes_wait_for_locked_rows() {
-    let database = Postgres::shared().await.empty_database().await;
+    let database = migrated_postgres().await;
     let world = World::over(database.url(), Options::default()).await;
     let scopes = [Scope::CatalogWrite, Scope::StockWrite];
     let key = world.key(&scopes).await;
@@ -43,7 +43,7 @@ async fn products_can_be_read_while_writes_wait_for_locked_rows() {
     let waiting = "SELECT count(*) > 4 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
     let many_wait = || async { database.psql(waiting).await.trim() == "t" };
     eventually("writes wait", Duration::from_secs(20), many_wait).await;
-    let reads = join_all((0..WRITES).map(|_| world.get(&path).status())).await;
+    let reads = join_all((0..WRITES).map(|_| world.visit(&path).status())).await;
     assert_eq!(reads, [StatusCode::OK; WRITES]);
     assert!(changes.iter().all(|change| !change.is_finished()));
     tx.rollback().await.unwrap();
@@ -88,7 +88,7 @@ async fn a_stock_change_keeps_its_deadline_while_the_pooler_has_no_server() {
 #[ignore = "needs PostgreSQL"]
 async fn a_job_with_an_idempotency_key_waits_for_the_lock_timeout_only_once() {
     const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
-    let database = Postgres::shared().await.empty_database().await;
+    let database = migrated_postgres().await;
     let options = Options {
         database: Some(|config| config.lock_timeout = LOCK_TIMEOUT),
         ..Options::default()

@@ -6,10 +6,12 @@ use std::fmt::Write as _;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{Database, Exchange, PgBouncer, Postgres, PostgresOptions, PostgresProxy};
+use stanchion_testkit::{
+    Database, Exchange, Fetch as _, PgBouncer, Postgres, PostgresOptions, PostgresProxy, id_of,
+};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, World, daily_quota, id_of, open, product};
+use crate::world::{Options, World, daily_quota, open, product};
 
 /// Requests before the measurement. PostgreSQL plans the first six executions on each connection, and a route uses up to four.
 const WARM_UP: usize = 30;
@@ -47,7 +49,8 @@ const BACKGROUND: [&str; 5] = [
     "transaction_read_only",
 ];
 
-struct Shop {
+/// A server behind a proxy that counts its round trips to PostgreSQL.
+struct MeasuredServer {
     world: World,
     key: String,
     report: String,
@@ -58,7 +61,7 @@ struct Shop {
     _postgres: Postgres,
 }
 
-impl Shop {
+impl MeasuredServer {
     async fn start(is_pooled: bool) -> Self {
         let settings = [
             ("shared_preload_libraries", "pg_stat_statements"),
@@ -223,52 +226,59 @@ fn cart(n: usize) -> Value {
     json!({"lines": [line(0), line(1), line(2)]})
 }
 
-async fn check_main_routes(mut shop: Shop) {
+async fn check_main_routes(mut server: MeasuredServer) {
     let get = |path: String| (Method::GET, path, Value::Null);
     let post = |path: &str, body| (Method::POST, path.to_owned(), body);
 
     let by_id = |n| get(format!("/v1/products/{}", id(n)));
     let by_slug = |n: usize| get(format!("/v1/products/lamp-{n}"));
-    shop.expect("a page by id", 1, by_id).await;
-    shop.expect("a cached page by id", 0, |_| by_id(0)).await;
-    shop.expect("a page by slug", 2, |n| by_slug(n + 100)).await;
-    shop.expect("a cached page by slug", 0, |_| by_slug(100))
+    server.expect("a page by id", 1, by_id).await;
+    server.expect("a cached page by id", 0, |_| by_id(0)).await;
+    server
+        .expect("a page by slug", 2, |n| by_slug(n + 100))
         .await;
-    let pages = shop
+    server
+        .expect("a cached page by slug", 0, |_| by_slug(100))
+        .await;
+    let pages = server
         .expect("a page with a sale", 2, |n| by_slug(n + 500))
         .await;
     assert_eq!(pages[0]["variants"][0]["price"]["amount"], 50);
-    shop.expect("a variant", 1, |n| get(format!("/v1/variants/{}", id(n))))
+    server
+        .expect("a variant", 1, |n| get(format!("/v1/variants/{}", id(n))))
         .await;
     let availability = |n| get(format!("/v1/availability?sku=S-{}&sku=S-9000", n + 8_000));
-    shop.expect("availability", 1, availability).await;
+    server.expect("availability", 1, availability).await;
     let details = |n| get(format!("/v1/availability?sku=S-{}&details=true", n + 500));
-    shop.expect("availability with details", 1, details).await;
+    server.expect("availability with details", 1, details).await;
 
     let create = |n| post("/v1/products", product(&format!("NEW-{n}"), "active"));
-    shop.expect("create a product", 2, create).await;
+    server.expect("create a product", 2, create).await;
     for (resource, first) in [("product", 200), ("variant", 300)] {
         let reprice = |n| {
             let path = format!("/v1/{resource}s/{}", id(first + n));
             (Method::PATCH, path, json!({"regular_price": 200}))
         };
-        shop.expect(&format!("change a {resource}'s price"), 3, reprice)
+        server
+            .expect(&format!("change a {resource}'s price"), 3, reprice)
             .await;
     }
 
-    let carts = shop
+    let carts = server
         .expect("reserve a cart", 3, |n| post("/v1/reservations", cart(n)))
         .await;
     let path = |n: usize| format!("/v1/reservations/{}", id_of(&carts[n]));
-    shop.expect("change a cart", 3, |n| {
-        (Method::PATCH, path(n), cart(n + 1_000))
-    })
-    .await;
-    for step in ["confirm", "fulfill"] {
-        shop.expect(step, 3, |n| {
-            post(&format!("{}/{step}", path(n)), Value::Null)
+    server
+        .expect("change a cart", 3, |n| {
+            (Method::PATCH, path(n), cart(n + 1_000))
         })
         .await;
+    for step in ["confirm", "fulfill"] {
+        server
+            .expect(step, 3, |n| {
+                post(&format!("{}/{step}", path(n)), Value::Null)
+            })
+            .await;
     }
     let adjust = |n| {
         post(
@@ -276,26 +286,26 @@ async fn check_main_routes(mut shop: Shop) {
             json!({"delta": 5}),
         )
     };
-    shop.expect("adjust the stock", 3, adjust).await;
+    server.expect("adjust the stock", 3, adjust).await;
 
     let enqueue = |_| post("/v1/jobs", json!({"kind": "mail", "queue": "mail"}));
-    shop.expect("enqueue a job", 2, enqueue).await;
+    server.expect("enqueue a job", 2, enqueue).await;
     let claim = |_| {
         post(
             "/v1/queues/mail/claim",
             json!({"worker": "test", "kinds": ["mail"]}),
         )
     };
-    let claims = shop.expect("claim a job", 1, claim).await;
+    let claims = server.expect("claim a job", 1, claim).await;
     let complete = |n: usize| {
         let job = &claims[n]["jobs"][0];
         let report = json!({"attempt": job["attempt"], "lease": job["lease"]});
         post(&format!("/v1/jobs/{}/complete", id_of(job)), report)
     };
-    shop.expect("complete a job", 1, complete).await;
+    server.expect("complete a job", 1, complete).await;
 
-    let put = shop.world.request(Method::PUT, "/v1/limits/plan");
-    put.bearer_auth(&shop.key)
+    let put = server.world.request(Method::PUT, "/v1/limits/plan");
+    put.bearer_auth(&server.key)
         .json(&daily_quota(5))
         .fetch()
         .await;
@@ -305,27 +315,29 @@ async fn check_main_routes(mut shop: Shop) {
             json!({"limit": "plan", "key": id(n), "receipt": true}),
         )
     };
-    let decisions = shop.expect("check a quota with a receipt", 2, check).await;
+    let decisions = server
+        .expect("check a quota with a receipt", 2, check)
+        .await;
     let give_back = |n: usize| {
         post(
             "/v1/limits/plan/return",
             json!({"key": id(n), "receipt": decisions[n]["receipt"]}),
         )
     };
-    shop.expect("return its tokens", 2, give_back).await;
+    server.expect("return its tokens", 2, give_back).await;
 
-    eprintln!("{}", shop.report);
-    assert!(shop.failures.is_empty(), "{:#?}", shop.failures);
+    eprintln!("{}", server.report);
+    assert!(server.failures.is_empty(), "{:#?}", server.failures);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn main_routes_need_few_round_trips_and_no_planning() {
-    check_main_routes(Shop::start(false).await).await;
+    check_main_routes(MeasuredServer::start(false).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL and PgBouncer"]
 async fn a_pooler_adds_at_most_one_round_trip() {
-    check_main_routes(Shop::start(true).await).await;
+    check_main_routes(MeasuredServer::start(true).await).await;
 }

@@ -2,18 +2,18 @@
 
 use reqwest::{Method, RequestBuilder, Response};
 use serde_json::{Value, json};
-use stanchion_web::auth::Scope;
-
-use crate::world::{
-    Fetch as _, FromWorld, Pending as _, World, header, id_of, merged, problem, product,
+use stanchion_testkit::{
+    DatabaseKind, Fetch as _, Fixture, Pending as _, id_of, on_both_databases, problem,
 };
+
+use crate::shop::Shop;
+use crate::world::{header, merged, product};
 
 const WRONG_TAG: &str = "\"wrong\"";
 
 /// A server with a product that has 5 units, a reservation of one of them, and a limit. All names are `a`.
-struct Shop {
-    world: World,
-    key: String,
+struct Resources {
+    shop: Shop,
     product: String,
     variant: String,
     cart: String,
@@ -21,10 +21,10 @@ struct Shop {
     first_tag: Option<String>,
 }
 
-impl FromWorld for Shop {
-    async fn from_world(world: World) -> Self {
-        let key = world.key(&Scope::ALL).await;
-        let post = |path, body: Value| world.post_as(&key, path).json(&body).fetch();
+impl Fixture for Resources {
+    async fn on(kind: DatabaseKind) -> Self {
+        let shop = Shop::on(kind).await;
+        let post = |path, body: Value| shop.send(Method::POST, path, body);
         let lamp = merged(
             product("a", "active"),
             &json!({"slug": "a", "categories": ["a"]}),
@@ -34,11 +34,9 @@ impl FromWorld for Shop {
             .ok()
             .await;
         let made = post("/v1/reservations", lines(1)).await;
-        let location = world
-            .request(Method::PUT, "/v1/locations/a")
-            .bearer_auth(&key);
+        let location = shop.request(Method::PUT, "/v1/locations/a");
         assert_eq!(location.json(&json!({"name": "A"})).status().await, 201);
-        let put = world.request(Method::PUT, "/v1/limits/a").bearer_auth(&key);
+        let put = shop.request(Method::PUT, "/v1/limits/a");
         assert_eq!(put.json(&limit()).status().await, 201);
         let tag = made.headers().get("etag");
         Self {
@@ -46,13 +44,12 @@ impl FromWorld for Shop {
             cart: header(&made, "location"),
             product: format!("/v1/products/{}", id_of(&lamp)),
             variant: format!("/v1/variants/{}", id_of(&lamp["variants"][0])),
-            world,
-            key,
+            shop,
         }
     }
 }
 
-impl Shop {
+impl Resources {
     fn request(&self, method: &str, route: &str) -> RequestBuilder {
         let path = route.replace("/v1/products/{product}", &self.product);
         let path = path.replace("/v1/variants/{id}", &self.variant);
@@ -62,13 +59,12 @@ impl Shop {
         for name in ["{sku}", "{code}", "{name}", "{queue}", "{key}"] {
             path = path.replace(name, "a");
         }
-        let request = self.world.request(method.parse().unwrap(), &path);
-        request.bearer_auth(&self.key)
+        self.shop.request(method.parse().unwrap(), &path)
     }
 
     /// Lists the method, the path and the description of all operations of the OpenAPI document.
     async fn operations(&self) -> Vec<(String, String, Value)> {
-        let document = self.world.get("/openapi.json").read_json().await;
+        let document = self.shop.visit("/openapi.json").read_json().await;
         let mut all = Vec::new();
         for (path, operations) in document["paths"].as_object().unwrap() {
             for (method, operation) in operations.as_object().unwrap() {
@@ -116,17 +112,19 @@ on_both_databases! {
 
 #[tokio::test]
 async fn the_tag_of_one_cart_does_not_match_another() {
-    let shop = Shop::from_world(World::start().await).await;
-    let other = shop.request("POST", "/v1/reservations").json(&lines(4));
+    let resources = Resources::on(DatabaseKind::Sqlite).await;
+    let other = resources
+        .request("POST", "/v1/reservations")
+        .json(&lines(4));
     let tag = header(&other.fetch().await, "etag");
-    assert_eq!(shop.end("confirm", &tag).await.status(), 412);
-    assert_eq!(shop.units().await, json!([5, 5]));
+    assert_eq!(resources.end("confirm", &tag).await.status(), 412);
+    assert_eq!(resources.units().await, json!([5, 5]));
 }
 
-async fn no_route_ignores_a_precondition(shop: Shop) {
+async fn no_route_ignores_a_precondition(resources: Resources) {
     let mut wrong = Vec::new();
     let mut failed = 0;
-    for (method, route, operation) in shop.operations().await {
+    for (method, route, operation) in resources.operations().await {
         let mut parameters = operation["parameters"].as_array().into_iter().flatten();
         let has_if_match = parameters.any(|parameter| parameter["name"] == "If-Match");
         let body = match (&*method, &*route) {
@@ -143,7 +141,7 @@ async fn no_route_ignores_a_precondition(shop: Shop) {
         let mut cases = vec![("If-Unmodified-Since", "Sat, 01 Jan 2000 00:00:00 GMT", 400)];
         if method == "GET" {
             // A read that fails anyway keeps its error.
-            let status = shop.request(&method, &route).status().await.as_u16();
+            let status = resources.request(&method, &route).status().await.as_u16();
             cases.push((
                 "If-Match",
                 WRONG_TAG,
@@ -162,7 +160,7 @@ async fn no_route_ignores_a_precondition(shop: Shop) {
             cases.push(("If-Match", "*", 400));
         }
         for (name, value, expected) in cases {
-            let mut request = shop.request(&method, &route).header(name, value);
+            let mut request = resources.request(&method, &route).header(name, value);
             if route.ends_with("fulfill") {
                 request = request.header("idempotency-key", name);
             }
@@ -185,36 +183,36 @@ async fn no_route_ignores_a_precondition(shop: Shop) {
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     assert!(failed > 30, "{failed}");
-    assert_eq!(shop.units().await, json!([5, 1]));
+    assert_eq!(resources.units().await, json!([5, 1]));
 }
 
-async fn a_checkout_cannot_end_a_cart_that_another_tab_has_changed(shop: Shop) {
-    let seen = shop.tag(&shop.cart).await;
-    assert_eq!(shop.first_tag.as_ref(), Some(&seen));
-    let changed = header(&shop.amend(&seen, &lines(4)).await, "etag");
-    assert_eq!(changed, shop.tag(&shop.cart).await);
+async fn a_checkout_cannot_end_a_cart_that_another_tab_has_changed(resources: Resources) {
+    let seen = resources.tag(&resources.cart).await;
+    assert_eq!(resources.first_tag.as_ref(), Some(&seen));
+    let changed = header(&resources.amend(&seen, &lines(4)).await, "etag");
+    assert_eq!(changed, resources.tag(&resources.cart).await);
     for response in [
-        shop.end("confirm", &seen).await,
-        shop.end("release", &seen).await,
-        shop.amend(&seen, &lines(2)).await,
-        shop.amend(&seen, &json!({"ttl_seconds": 900})).await,
+        resources.end("confirm", &seen).await,
+        resources.end("release", &seen).await,
+        resources.amend(&seen, &lines(2)).await,
+        resources.amend(&seen, &json!({"ttl_seconds": 900})).await,
     ] {
         let told = problem(response, "precondition-failed").await;
         assert_eq!(told["current_version"], 2);
         assert_eq!(told["reservation"]["lines"][0]["quantity"], 4);
     }
-    assert_eq!(shop.units().await, json!([5, 4]));
+    assert_eq!(resources.units().await, json!([5, 4]));
     // The other tab's sale must not look like the success of the first checkout.
-    shop.end("confirm", &changed).ok().await;
-    problem(shop.end("confirm", &seen).await, "precondition-failed").await;
+    resources.end("confirm", &changed).ok().await;
+    problem(resources.end("confirm", &seen).await, "precondition-failed").await;
     // A tab that gives up its cart must not cancel the paid order.
     for tag in [&seen, &changed] {
-        problem(shop.end("release", tag).await, "precondition-failed").await;
+        problem(resources.end("release", tag).await, "precondition-failed").await;
     }
-    assert_eq!(shop.units().await, json!([5, 4]));
+    assert_eq!(resources.units().await, json!([5, 4]));
 }
 
-async fn the_retry_of_a_conditional_change_succeeds(mut shop: Shop) {
+async fn the_retry_of_a_conditional_change_succeeds(mut resources: Resources) {
     const CART: &str = "/v1/reservations/{id}";
     for (has_key, end) in [
         (false, "confirm"),
@@ -222,8 +220,10 @@ async fn the_retry_of_a_conditional_change_succeeds(mut shop: Shop) {
         (false, "release"),
         (true, "release"),
     ] {
-        let made = shop.request("POST", "/v1/reservations").json(&lines(1));
-        shop.cart = header(&made.fetch().await, "location");
+        let made = resources
+            .request("POST", "/v1/reservations")
+            .json(&lines(1));
+        resources.cart = header(&made.fetch().await, "location");
         let changes = [
             ("PATCH", CART, "", lines(2)),
             ("PATCH", CART, "", json!({"ttl_seconds": 600})),
@@ -237,10 +237,10 @@ async fn the_retry_of_a_conditional_change_succeeds(mut shop: Shop) {
             ),
         ];
         for (number, (method, resource, action, body)) in changes.into_iter().enumerate() {
-            let seen = shop.tag(resource).await;
+            let seen = resources.tag(resource).await;
             let mut tags = Vec::new();
             for _ in 0..2 {
-                let mut request = shop.request(method, &format!("{resource}{action}"));
+                let mut request = resources.request(method, &format!("{resource}{action}"));
                 if has_key && resource == CART {
                     request = request.header("idempotency-key", format!("{end}-{number}"));
                 }
@@ -252,36 +252,40 @@ async fn the_retry_of_a_conditional_change_succeeds(mut shop: Shop) {
             assert_eq!(tags[0], tags[1], "{method} {action} {body}");
         }
     }
-    assert_eq!(shop.units().await, json!([5, 3]));
+    assert_eq!(resources.units().await, json!([5, 3]));
 }
 
-async fn a_conditional_change_is_decided_again_after_a_shortage(shop: Shop) {
-    let seen = shop.tag(&shop.cart).await;
-    problem(shop.amend(&seen, &lines(6)).await, "insufficient-stock").await;
-    let delivery = shop.request("POST", "/v1/stock/a/adjustments");
+async fn a_conditional_change_is_decided_again_after_a_shortage(resources: Resources) {
+    let seen = resources.tag(&resources.cart).await;
+    problem(
+        resources.amend(&seen, &lines(6)).await,
+        "insufficient-stock",
+    )
+    .await;
+    let delivery = resources.request("POST", "/v1/stock/a/adjustments");
     delivery.json(&json!({"delta": 1})).fetch().ok().await;
-    shop.amend(&seen, &lines(6)).ok().await;
-    assert_eq!(shop.units().await, json!([6, 6]));
+    resources.amend(&seen, &lines(6)).ok().await;
+    assert_eq!(resources.units().await, json!([6, 6]));
 }
 
 #[tokio::test]
 async fn a_read_is_compared_with_its_etag() {
-    let shop = Shop::from_world(World::start().await).await;
+    let resources = Resources::on(DatabaseKind::Sqlite).await;
     for route in [
-        &*shop.cart,
-        &shop.product,
+        &*resources.cart,
+        &resources.product,
         "/v1/stock/a",
         "/v1/limits/a",
         "/v1/products/a",
-        &shop.variant,
+        &resources.variant,
     ] {
-        let tag = shop.tag(route).await;
+        let tag = resources.tag(route).await;
         for (name, value, status) in [
             ("if-match", &*tag, 200),
             ("if-none-match", &tag, 304),
             ("if-none-match", WRONG_TAG, 200),
         ] {
-            let request = shop.request("GET", route).header(name, value);
+            let request = resources.request("GET", route).header(name, value);
             assert_eq!(request.status().await, status, "{route} {name}");
         }
     }
@@ -289,8 +293,8 @@ async fn a_read_is_compared_with_its_etag() {
 
 #[tokio::test]
 async fn if_match_with_a_star_never_succeeds_without_a_resource() {
-    let shop = Shop::from_world(World::start().await).await;
-    for (method, route, _) in shop.operations().await {
+    let resources = Resources::on(DatabaseKind::Sqlite).await;
+    for (method, route, _) in resources.operations().await {
         if matches!(&*method, "PATCH" | "DELETE") {
             let parts = route.split('/').map(|part| match part {
                 "{id}" => "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11",
@@ -299,7 +303,7 @@ async fn if_match_with_a_star_never_succeeds_without_a_resource() {
                 _ if part.starts_with('{') => "missing",
                 _ => part,
             });
-            let request = shop.request(&method, &parts.collect::<Vec<_>>().join("/"));
+            let request = resources.request(&method, &parts.collect::<Vec<_>>().join("/"));
             let status = request
                 .header("if-match", "*")
                 .json(&json!({}))
@@ -313,13 +317,13 @@ async fn if_match_with_a_star_never_succeeds_without_a_resource() {
 #[tokio::test]
 async fn all_patch_routes_accept_the_same_media_types() {
     const TYPES: [&str; 2] = ["application/json", "application/merge-patch+json"];
-    let shop = Shop::from_world(World::start().await).await;
-    let mut operations = shop.operations().await;
+    let resources = Resources::on(DatabaseKind::Sqlite).await;
+    let mut operations = resources.operations().await;
     operations.retain(|(method, ..)| method == "PATCH");
     assert!(operations.len() >= 5);
     for (method, route, operation) in operations {
         for media_type in [TYPES[0], TYPES[1], "application/json-patch+json"] {
-            let request = shop.request(&method, &route).header("if-match", "*");
+            let request = resources.request(&method, &route).header("if-match", "*");
             let request = request.header("content-type", media_type).body("{}");
             let is_accepted = request.status().await != 415;
             let is_described = operation["requestBody"]["content"][media_type].is_object();

@@ -5,9 +5,10 @@ use std::time::Duration;
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 use stanchion_store::query::Query;
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Pending as _, World, header, id_of, merged, product};
+use crate::world::{World, header, merged, product};
 
 on_both_databases! {
     a_rise_during_a_sale_outlasts_the_sale
@@ -66,7 +67,7 @@ async fn a_rise_during_a_sale_outlasts_the_sale(world: World) {
 
     let path = format!("{}/prices", lamp.path);
     let history = world.get_as(&lamp.key, &path).fetch().ok().await;
-    let page = world.get(PAGE).fetch().ok().await;
+    let page = world.json(PAGE).await;
     let expected = json!({"next_cursor": null, "items": [
         {"changed_at": page["updated_at"], "amount": 5499, "decimal": "54.99"},
         {"changed_at": page["created_at"], "amount": 1900, "decimal": "19.00"},
@@ -187,7 +188,7 @@ async fn checkout_knows_a_sale_before_the_pages_do(world: World) {
     let variant = lamp.read().await;
     let start = Query::new("start_sales", START_SALES).bind_duration(Duration::from_micros(1));
     start.execute(&world.store).await.unwrap();
-    let offers = world.get("/v1/availability?sku=LAMP&details=true");
+    let offers = world.visit("/v1/availability?sku=LAMP&details=true");
     let offer = &offers.read_json().await["items"][0];
     assert_eq!(offer["price"]["amount"], 3737);
 
@@ -216,7 +217,7 @@ async fn the_shop_has_one_currency(world: World) {
         world.post_as(&key, "/v1/products").json(&body).fetch()
     };
     let unset = json!({"currency": null, "decimals": null});
-    assert_eq!(world.get("/v1/shop").read_json().await, unset);
+    assert_eq!(world.visit("/v1/shop").read_json().await, unset);
     create(Value::Null).invalid_at("/currency").await;
     set(json!({"currency": "XYZ"}))
         .invalid_at("/currency")
@@ -233,5 +234,5 @@ async fn the_shop_has_one_currency(world: World) {
         changed.refused(409, "currency-in-use").await["currency"],
         "PKR"
     );
-    assert_eq!(world.get("/v1/shop").read_json().await, shop);
+    assert_eq!(world.visit("/v1/shop").read_json().await, shop);
 }

@@ -2,10 +2,10 @@
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Pending as _, SOON, World, header, problem, product_of_page};
+use crate::world::{SOON, World, header, product_of_page};
 
 on_both_databases! { private_attributes_reach_only_writers }
 
@@ -33,7 +33,7 @@ async fn private_attributes_reach_only_writers(world: World) {
     let other_writer = world.key(&[Scope::CatalogWrite]).await;
     problem(create(&other_writer).fetch().await, "sku-taken").await;
     let is_cached =
-        || async { header(&world.get(&path).fetch().await, "cache-status").contains("hit") };
+        || async { header(&world.visit(&path).fetch().await, "cache-status").contains("hit") };
     eventually("the product is cached", SOON, is_cached).await;
 
     let changes = format!(
@@ -78,10 +78,10 @@ async fn check_entity_tags(world: &World, writer: &str, path: &str) {
     let own = world.get_as(writer, path).fetch().await;
     assert!(header(&own, "cache-control").starts_with("private"));
     let private = header(&own, "etag");
-    let public = header(&world.get(path).fetch().await, "etag");
+    let public = header(&world.visit(path).fetch().await, "etag");
     for (request, tag, expected) in [
-        (world.get(path), &public, StatusCode::NOT_MODIFIED),
-        (world.get(path), &private, StatusCode::OK),
+        (world.visit(path), &public, StatusCode::NOT_MODIFIED),
+        (world.visit(path), &private, StatusCode::OK),
         (
             world.get_as(writer, path),
             &private,

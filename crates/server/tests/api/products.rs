@@ -3,13 +3,10 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_storefront::CatalogCache;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, id_of, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
-use crate::world::{
-    Fetch as _, Pending as _, SOON, World, assert_problems, each, header, id_of, merged, problem,
-    product, product_of_page,
-};
+use crate::world::{SOON, World, assert_problems, each, header, merged, product, product_of_page};
 
 on_both_databases! {
     a_product_is_created_updated_and_deleted
@@ -53,7 +50,7 @@ async fn a_product_is_created_updated_and_deleted(world: World) {
         place,
         format!("/v1/products/{}", body["id"].as_str().unwrap())
     );
-    let got = world.get(&place).fetch().await;
+    let got = world.visit(&place).fetch().await;
     let page_tag = header(&got, "etag");
     assert_eq!(
         got.headers()["cache-control"],
@@ -94,7 +91,11 @@ async fn change_and_delete(subject: &Subject<'_>, first: &str) {
 
     let deleted = subject.change(Method::DELETE, &third, None).await;
     assert_eq!(deleted.status(), StatusCode::NO_CONTENT);
-    problem(subject.world.get(&subject.place).fetch().await, "not-found").await;
+    problem(
+        subject.world.visit(&subject.place).fetch().await,
+        "not-found",
+    )
+    .await;
     problem(subject.change(Method::DELETE, "*", None).await, "not-found").await;
 }
 
@@ -115,8 +116,8 @@ async fn each_catalog_error_has_its_status_and_problem_type() {
     let missing = "/v1/products/01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57";
     let delete_category = request(Method::DELETE, "/v1/categories/lamps");
     assert_problems(vec![
-        (world.get(missing), 404, "not-found"),
-        (world.get("/v1/products?cursor=x"), 400, "invalid-cursor"),
+        (world.visit(missing), 404, "not-found"),
+        (world.visit("/v1/products?cursor=x"), 400, "invalid-cursor"),
         (create(product("LAMP", "active")), 409, "sku-taken"),
         (
             create(merged(product("A", "active"), &slug)),
@@ -127,10 +128,10 @@ async fn each_catalog_error_has_its_status_and_problem_type() {
         (rename("").header("if-match", "*"), 422, "validation"),
         (rename("Newer"), 428, "precondition-required"),
         (stale, 412, "precondition-failed"),
-        (world.get("/v1/categories/none"), 404, "not-found"),
+        (world.visit("/v1/categories/none"), 404, "not-found"),
         (delete_category, 409, "category-in-use"),
-        (world.get("/v1/products/none"), 404, "not-found"),
-        (world.get("/v1/variants?cursor=x"), 400, "invalid-cursor"),
+        (world.visit("/v1/products/none"), 404, "not-found"),
+        (world.visit("/v1/variants?cursor=x"), 400, "invalid-cursor"),
     ])
     .await;
 }
@@ -161,7 +162,7 @@ async fn a_retry_with_its_key_returns_the_first_response(world: World) {
     problem(post("a-2", &body).await, "sku-taken").await;
     problem(post("", &body).await, "bad-request").await;
     problem(post(&"k".repeat(256), &body).await, "bad-request").await;
-    let listed: Value = world.get("/v1/products").read_json().await;
+    let listed: Value = world.visit("/v1/products").read_json().await;
     assert_eq!(each(&listed["items"], "/id"), json!([first["id"]]));
 }
 
@@ -199,7 +200,7 @@ async fn callers_without_write_access_see_active_products_only() {
     for credential in [None, Some(&reader)] {
         let get = |path: &str| match credential {
             Some(key) => world.get_as(key, path),
-            None => world.get(path),
+            None => world.visit(path),
         };
         assert_eq!(count(get("/v1/products")).await, 1);
         assert_eq!(
@@ -237,7 +238,7 @@ async fn pages_filters_and_sorting_work_together(world: World) {
             .map(|n| json!(format!("LAMP-{n}")))
             .collect::<Vec<_>>()
     );
-    let none = world.get("/v1/products?slug=red").fetch().await;
+    let none = world.visit("/v1/products?slug=red").fetch().await;
     assert_eq!(
         none.json::<Value>().await.unwrap(),
         json!({"items": [], "next_cursor": null, "unmatched_filters": [{"name": "slug", "value": "red"}]})
@@ -252,9 +253,9 @@ async fn views_have_the_access_of_their_product_and_keep_its_etag(world: World) 
     let (draft, _) = world.product(&writer, "DRAFT", "draft").await;
     let lamp = path(&lamp);
     let draft = path(&draft);
-    let tag = header(&world.get(&lamp).fetch().await, "etag");
+    let tag = header(&world.visit(&lamp).fetch().await, "etag");
     assert_eq!(view(&lamp).status().await, StatusCode::NO_CONTENT);
-    assert_eq!(header(&world.get(&lamp).fetch().await, "etag"), tag);
+    assert_eq!(header(&world.visit(&lamp).fetch().await, "etag"), tag);
     problem(view(&draft).fetch().await, "not-found").await;
     let by_writer = view(&draft).bearer_auth(&writer);
     assert_eq!(by_writer.status().await, StatusCode::NO_CONTENT);
@@ -263,7 +264,7 @@ async fn views_have_the_access_of_their_product_and_keep_its_etag(world: World) 
 
     world.product(&writer, "NEWER", "active").await;
     let popular = async || {
-        let request = world.get("/v1/products?sort=popular");
+        let request = world.visit("/v1/products?sort=popular");
         let list = request.bearer_auth(&writer).read_json().await;
         let items = list["items"].as_array().unwrap().iter();
         items

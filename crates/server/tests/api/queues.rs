@@ -3,9 +3,10 @@
 use axum::http::Uri;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
+use stanchion_testkit::Fetch as _;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World};
+use crate::world::World;
 
 const HANDBOOK: &str = include_str!("../../../../docs/job-operations.md");
 

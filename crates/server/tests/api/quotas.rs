@@ -9,14 +9,14 @@ use serde_json::{Value, json};
 use sfv::{FieldType as _, List, Parser};
 use stanchion_kernel::{Clock, ManualClock, Timestamp, Uuid};
 use stanchion_limiter::{Limit, Rate};
-use stanchion_testkit::{SqliteFile, assert_contains, eventually};
+use stanchion_testkit::{
+    DatabaseKind, Fetch as _, Fixture, Pending as _, assert_contains, eventually,
+    on_both_databases, problem,
+};
 use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::{Callers, Per, RouteLimit};
 
-use crate::world::{
-    Fetch as _, FromWorld, Options, Pending as _, SOON, World, assert_problems, header, merged,
-    problem,
-};
+use crate::world::{Options, SOON, World, assert_problems, header, merged, migrated};
 
 const PER_CLIENT: Per = Per::Client { ipv6_prefix: 64 };
 
@@ -27,8 +27,14 @@ struct LimitedServer {
     admin: String,
 }
 
-impl FromWorld for LimitedServer {
-    async fn from_world(world: World) -> Self {
+impl Fixture for LimitedServer {
+    async fn on(kind: DatabaseKind) -> Self {
+        Self::new(World::on(kind).await).await
+    }
+}
+
+impl LimitedServer {
+    async fn new(world: World) -> Self {
         let scopes = [Scope::LimitsAdmin, Scope::LimitsCheck];
         Self {
             admin: world.key(&scopes).await,
@@ -36,9 +42,7 @@ impl FromWorld for LimitedServer {
             world,
         }
     }
-}
 
-impl LimitedServer {
     /// Starts a server with a limit of `burst` requests for each anonymous client.
     async fn browsing(burst: u64) -> Self {
         let limit = route_limit("browsing", burst, PER_CLIENT, Callers::Anonymous);
@@ -66,7 +70,7 @@ impl LimitedServer {
         hand.advance(Duration::from_hours(24));
         Self {
             hand,
-            ..Self::from_world(world).await
+            ..Self::new(world).await
         }
     }
 
@@ -341,7 +345,7 @@ async fn invalid_checks_are_rejected() {
 
 #[tokio::test]
 async fn a_change_reaches_another_server_on_the_same_database() {
-    let file = SqliteFile::temporary();
+    let file = migrated(DatabaseKind::Sqlite).await;
     let here = World::over(&file.url(), Options::default()).await;
     let there = World::over(&file.url(), Options::default()).await;
     let follower = there.limits.clone();
@@ -363,7 +367,7 @@ async fn a_limit_for_anonymous_callers_does_not_affect_others() {
     let server = LimitedServer::browsing(2).await;
     let world = &server.world;
     for left in [1, 0] {
-        let response = world.get("/v1/products").fetch().await;
+        let response = world.visit("/v1/products").fetch().await;
         assert_eq!(response.status(), StatusCode::OK);
         assert_eq!(
             fields(&response, "ratelimit-policy"),
@@ -372,7 +376,7 @@ async fn a_limit_for_anonymous_callers_does_not_affect_others() {
         assert_contains(&fields(&response, "ratelimit"), &format!(";r={left};"));
     }
     for path in ["/v1/products", "/openapi.json", "/docs", "/no/such/route"] {
-        let refused = world.get(path).fetch().await;
+        let refused = world.visit(path).fetch().await;
         assert_eq!(refused.headers()["retry-after"], "10", "{path}");
         assert_eq!(fields(&refused, "ratelimit"), r#""browsing";r=0;t=10"#);
         assert_denied(refused, "browsing").await;
@@ -387,18 +391,24 @@ async fn a_limit_for_anonymous_callers_does_not_affect_others() {
     assert_eq!(known.status(), StatusCode::OK);
     assert!(!known.headers().contains_key("ratelimit"));
     for path in ["/healthz", "/readyz", "/metrics", "/console/main.js"] {
-        let probe = world.get(path).fetch().await;
+        let probe = world.visit(path).fetch().await;
         assert_eq!(probe.status(), StatusCode::OK, "{path}");
         assert!(!probe.headers().contains_key("ratelimit"), "{path}");
     }
     server.hand.advance(Duration::from_secs(10));
-    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/v1/products").status().await, StatusCode::OK);
 }
 
 #[tokio::test]
 async fn invalid_credentials_cost_a_token() {
     let server = LimitedServer::browsing(2).await;
-    let guess = || server.world.get("/v1/keys").bearer_auth("garbage").fetch();
+    let guess = || {
+        server
+            .world
+            .visit("/v1/keys")
+            .bearer_auth("garbage")
+            .fetch()
+    };
     for _ in 0..2 {
         problem(guess().await, "unauthenticated").await;
     }
@@ -436,14 +446,14 @@ async fn limits_can_be_per_credential_per_route_or_global() {
     get(&second, "/v1/products").ok().await;
     assert_denied(get(&second, "/v1/products").await, "route").await;
     get(&second, "/v1/categories").ok().await;
-    let anonymous = server.world.get("/v1/categories").fetch().await;
+    let anonymous = server.world.visit("/v1/categories").fetch().await;
     assert_eq!(anonymous.status(), StatusCode::OK);
     assert_eq!(
         fields(&anonymous, "ratelimit").split(", ").count(),
         1,
         "only the global limit applies"
     );
-    let anonymous = server.world.get("/v1/categories").fetch().await;
+    let anonymous = server.world.visit("/v1/categories").fetch().await;
     assert_denied(anonymous, "all").await;
 }
 
@@ -484,7 +494,7 @@ async fn the_client_address_comes_from_trusted_proxies() {
             .collect::<Vec<_>>();
         let server = LimitedServer::with(vec![limit], options).await;
         let from = async |address: IpAddr| {
-            let request = server.world.get("/v1/products");
+            let request = server.world.visit("/v1/products");
             let request = request.header("x-forwarded-for", address.to_string());
             request.status().await
         };
@@ -506,7 +516,7 @@ async fn a_shadow_limit_allows_all_requests_and_sends_no_headers() {
     limit.limit = Arc::new((*limit.limit).clone().in_shadow(true));
     let server = LimitedServer::open(vec![limit]).await;
     for _ in 0..3 {
-        let response = server.world.get("/v1/products").fetch().await;
+        let response = server.world.visit("/v1/products").fetch().await;
         assert_eq!(response.status(), StatusCode::OK);
         assert!(!response.headers().contains_key("ratelimit-policy"));
     }

@@ -5,12 +5,12 @@ use std::time::Duration;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
-use stanchion_testkit::{assert_contains, hold};
+use stanchion_testkit::{Fetch as _, assert_contains, hold, problem};
 use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::NewKey;
 
 use crate::raw::Raw;
-use crate::world::{Fetch as _, World, problem, product};
+use crate::world::{World, product};
 
 fn id(key: &str) -> Uuid {
     key.parse::<ApiKey>().unwrap().id
@@ -35,7 +35,7 @@ pub(crate) async fn open_import(world: &World, key: &str, lines: &[&str]) -> Raw
 }
 
 async fn count(world: &World) -> usize {
-    let page: Value = world.get("/v1/products").read_json().await;
+    let page: Value = world.visit("/v1/products").read_json().await;
     page["items"].as_array().unwrap().len()
 }
 

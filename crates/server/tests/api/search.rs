@@ -2,10 +2,13 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{
+    Fetch as _, Pending as _, assert_contains, eventually, on_both_databases, problem,
+};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, Pending as _, SOON, World, problem, product};
+use crate::shop::Shop;
+use crate::world::{Options, SOON, World, product};
 
 on_both_databases! {
     a_page_has_products_facets_and_corrections
@@ -20,70 +23,55 @@ on_both_databases! {
     attribute_filters_and_facets_ignore_case
 }
 
-/// A server with a key for all writes.
-struct Shop(World, String);
-
-impl Shop {
-    /// Creates two hoodies with two variants each. `B-2` is disabled.
-    async fn fill(world: World) -> Self {
-        let key = world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await;
-        let variant = |sku: &str, color: &str, size: &str, amount: i64| {
-            let options = json!({"color": color, "size": size});
-            json!({"sku": sku, "options": options, "regular_price": amount, "enabled": sku != "B-2"})
-        };
-        let alpine = [
-            variant("A-1", "red", "S", 3000),
-            variant("A-2", "blue", "M", 3500),
-        ];
-        let beach = [
-            variant("B-1", "red", "M", 5000),
-            variant("B-2", "green", "M", 100),
-        ];
-        for (slug, variants) in [("alpine", alpine), ("beach", beach)] {
-            let hoodie = json!({
-                "slug": slug, "name": format!("{slug} hoodie"), "categories": ["Men/Tops"], "status": "active",
-                "attributes": {"fabric": "wool"}, "private_attributes": {"supplier": "Hushworks"}, "currency": "EUR",
-                "variants": variants,
-            });
-            let create = world.post_as(&key, "/v1/products").json(&hoodie);
-            create.fetch().created().await;
-        }
-        Self(world, key)
+/// Creates two hoodies with two variants each. `B-2` is disabled.
+async fn hoodie_shop(world: World) -> Shop {
+    let shop = Shop::with_scopes(world, &[Scope::CatalogWrite, Scope::StockWrite]).await;
+    let variant = |sku: &str, color: &str, size: &str, amount: i64| {
+        let options = json!({"color": color, "size": size});
+        json!({"sku": sku, "options": options, "regular_price": amount, "enabled": sku != "B-2"})
+    };
+    let alpine = [
+        variant("A-1", "red", "S", 3000),
+        variant("A-2", "blue", "M", 3500),
+    ];
+    let beach = [
+        variant("B-1", "red", "M", 5000),
+        variant("B-2", "green", "M", 100),
+    ];
+    for (slug, variants) in [("alpine", alpine), ("beach", beach)] {
+        let hoodie = json!({
+            "slug": slug, "name": format!("{slug} hoodie"), "categories": ["Men/Tops"], "status": "active",
+            "attributes": {"fabric": "wool"}, "private_attributes": {"supplier": "Hushworks"}, "currency": "EUR",
+            "variants": variants,
+        });
+        shop.create_product(hoodie).await;
     }
+    shop
+}
 
-    /// Searches as a writer, who sees all changes.
-    async fn search(&self, query: &str) -> Value {
-        let request = self.0.get_as(&self.1, &format!("/v1/search?{query}"));
-        request.fetch().ok().await
-    }
+/// Searches as a writer, who sees all changes.
+async fn search(shop: &Shop, query: &str) -> Value {
+    shop.get(&format!("/v1/search?{query}")).await
+}
 
-    async fn skus(&self, query: &str) -> Vec<Value> {
-        let page = self.search(query).await;
-        page["items"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|item| item["variant"]["sku"].clone())
-            .collect()
-    }
-
-    async fn change(&self, method: Method, path: &str, body: Value) {
-        let request = self.0.overwrite(method, path).bearer_auth(&self.1);
-        let response = request.json(&body).fetch().await;
-        assert!(
-            response.status().is_success(),
-            "{:?}",
-            response.text().await
-        );
-    }
+async fn find_skus(shop: &Shop, query: &str) -> Vec<Value> {
+    let page = search(shop, query).await;
+    page["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|item| item["variant"]["sku"].clone())
+        .collect()
 }
 
 async fn a_page_has_products_facets_and_corrections(world: World) {
-    let shop = Shop::fill(world).await;
-    let page = shop
-        .search("q=hodie+for+skiing&facet=color&facet=category&sort=price")
-        .await;
-    let listed = shop.0.get_as(&shop.1, "/v1/products?slug=alpine");
+    let shop = hoodie_shop(world).await;
+    let page = search(
+        &shop,
+        "q=hodie+for+skiing&facet=color&facet=category&sort=price",
+    )
+    .await;
+    let listed = shop.request(Method::GET, "/v1/products?slug=alpine");
     let mut first = listed.fetch().ok().await["items"][0].take();
     first["availability"] = "sold_out".into();
     assert_eq!(
@@ -114,15 +102,14 @@ async fn a_page_has_products_facets_and_corrections(world: World) {
     );
     assert_eq!(page["dropped_words"], json!(["skiing"]));
     assert_eq!(
-        shop.skus("attribute=color:red&attribute=size:M").await,
+        find_skus(&shop, "attribute=color:red&attribute=size:M").await,
         ["B-1"]
     );
     assert_eq!(
-        shop.skus("category=Men&price_min=3001&price_max=4999")
-            .await,
+        find_skus(&shop, "category=Men&price_min=3001&price_max=4999").await,
         ["A-2"]
     );
-    let blue = shop.search("q=wool+blue&attribute=fabric:wool").await;
+    let blue = search(&shop, "q=wool+blue&attribute=fabric:wool").await;
     let item = &blue["items"][0];
     assert_eq!(
         json!([
@@ -139,14 +126,14 @@ async fn a_page_has_products_facets_and_corrections(world: World) {
         "q=green",
         "in_stock=true",
     ] {
-        assert_eq!(shop.search(hidden).await["total"], 0, "{hidden}");
+        assert_eq!(search(&shop, hidden).await["total"], 0, "{hidden}");
     }
 }
 
 async fn only_editors_find_disabled_variants_and_only_if_they_ask(world: World) {
-    let shop = Shop::fill(world).await;
+    let shop = hoodie_shop(world).await;
     let public = async |query: &str| {
-        let request = shop.0.get(&format!("/v1/search?{query}"));
+        let request = shop.visit(&format!("/v1/search?{query}"));
         let request = request.header("cache-control", "stale-if-error=0");
         request.fetch().ok().await
     };
@@ -164,120 +151,128 @@ async fn only_editors_find_disabled_variants_and_only_if_they_ask(world: World) 
         let unmatched = json!([{"name": name, "value": value}]);
         assert_eq!(page["unmatched_filters"], unmatched);
     }
-    assert_eq!(shop.skus("sku=B-2").await, ["B-2"]);
-    assert_eq!(shop.skus("q=green&status=active").await, ["B-2"]);
+    assert_eq!(find_skus(&shop, "sku=B-2").await, ["B-2"]);
+    assert_eq!(find_skus(&shop, "q=green&status=active").await, ["B-2"]);
 
     let disable = json!({"variants": [{"sku": "B-1", "enabled": false}]});
-    shop.change(Method::PATCH, "/v1/products/beach", disable)
-        .await;
+    shop.ok(Method::PATCH, "/v1/products/beach", disable).await;
     let withdraw = json!({"status": "draft"});
-    shop.change(Method::PATCH, "/v1/products/alpine", withdraw)
+    shop.ok(Method::PATCH, "/v1/products/alpine", withdraw)
         .await;
     for query in ["", "status=active", "status=draft", "sku=A-1&sku=B-1"] {
         assert_eq!(public(query).await["total"], 0, "{query}");
     }
-    assert_eq!(shop.search("").await["total"], 0);
-    assert_eq!(shop.skus("status=active").await, ["B-1"]);
-    assert_eq!(shop.skus("status=draft").await, ["A-1"]);
+    assert_eq!(search(&shop, "").await["total"], 0);
+    assert_eq!(find_skus(&shop, "status=active").await, ["B-1"]);
+    assert_eq!(find_skus(&shop, "status=draft").await, ["A-1"]);
 }
 
 async fn only_a_back_office_counts_matches_in_descriptions(world: World) {
-    let shop = Shop::fill(world).await;
+    let shop = hoodie_shop(world).await;
     let edit = json!({"description": "Too warm for the beach"});
-    shop.change(Method::PATCH, "/v1/products/alpine", edit)
-        .await;
-    assert_eq!(shop.skus("q=beach&status=active").await, ["B-1", "A-1"]);
-    let public = shop.0.get("/v1/search?q=beach&status=active");
-    for page in [shop.search("q=beach").await, public.fetch().ok().await] {
+    shop.ok(Method::PATCH, "/v1/products/alpine", edit).await;
+    assert_eq!(
+        find_skus(&shop, "q=beach&status=active").await,
+        ["B-1", "A-1"]
+    );
+    let public = shop.visit("/v1/search?q=beach&status=active");
+    for page in [search(&shop, "q=beach").await, public.fetch().ok().await] {
         assert_eq!(page["total"], 1);
         assert_eq!(page["similar"][0]["slug"], "alpine");
     }
 }
 
 async fn a_back_office_can_keep_strong_and_weak_matches_apart(world: World) {
-    let shop = Shop::fill(world).await;
+    let shop = hoodie_shop(world).await;
     let edit = json!({"description": "Too warm for the beach"});
-    shop.change(Method::PATCH, "/v1/products/alpine", edit)
-        .await;
+    shop.ok(Method::PATCH, "/v1/products/alpine", edit).await;
     let edit = json!({"status": "draft"});
-    shop.change(Method::PATCH, "/v1/products/beach", edit).await;
+    shop.ok(Method::PATCH, "/v1/products/beach", edit).await;
     let search = "q=beach&status=active&status=draft";
-    assert_eq!(shop.skus(&format!("{search}&match=strong")).await, ["B-1"]);
-    assert_eq!(shop.skus(&format!("{search}&match=weak")).await, ["A-1"]);
     assert_eq!(
-        shop.skus(&format!("{search}&match=all")).await,
+        find_skus(&shop, &format!("{search}&match=strong")).await,
+        ["B-1"]
+    );
+    assert_eq!(
+        find_skus(&shop, &format!("{search}&match=weak")).await,
+        ["A-1"]
+    );
+    assert_eq!(
+        find_skus(&shop, &format!("{search}&match=all")).await,
         ["B-1", "A-1"]
     );
     for query in ["match=best", "match=weak&facet=color"] {
-        let request = shop.0.get_as(&shop.1, &format!("/v1/search?{query}"));
+        let request = shop.request(Method::GET, &format!("/v1/search?{query}"));
         request.fetch().refused(400, "bad-request").await;
     }
-    let public = shop.0.get("/v1/search?q=beach&match=weak");
+    let public = shop.visit("/v1/search?q=beach&match=weak");
     assert_eq!(public.status().await, 403);
 }
 
 async fn a_rule_matches_weakly_where_shoppers_see_nothing(world: World) {
-    let shop = Shop::fill(world).await;
+    let shop = hoodie_shop(world).await;
     let rule = json!({"rule": {"all": ["price_max=4999"]}});
-    shop.change(Method::PUT, "/v1/categories/Cheap", rule).await;
+    shop.ok(Method::PUT, "/v1/categories/Cheap", rule).await;
     for (sku, categories) in [("ASSIGNED", json!(["Cheap"])), ("DRAFT", json!([]))] {
         let mut draft = product(sku, "draft");
         draft["categories"] = categories;
-        shop.change(Method::POST, "/v1/products", draft).await;
+        shop.ok(Method::POST, "/v1/products", draft).await;
     }
-    let search = "category=Cheap&status=active&status=draft&sort=price";
+    let query = "category=Cheap&status=active&status=draft&sort=price";
     assert_eq!(
-        shop.skus(&format!("{search}&match=strong")).await,
+        find_skus(&shop, &format!("{query}&match=strong")).await,
         ["A-1", "ASSIGNED"]
     );
     assert_eq!(
-        shop.skus(&format!("{search}&match=weak")).await,
+        find_skus(&shop, &format!("{query}&match=weak")).await,
         ["B-2", "DRAFT"]
     );
-    assert_eq!(shop.search(search).await["total"], 4);
+    assert_eq!(search(&shop, query).await["total"], 4);
 }
 
 async fn an_editor_sorts_by_the_units_of_all_variants(world: World) {
-    let mut shop = Shop::fill(world).await;
+    let mut shop = hoodie_shop(world).await;
     let mut untracked = product("GIFT", "active");
     untracked["track_stock"] = json!(false);
     let mut bundle = product("KIT", "active");
     bundle["components"] = json!([{"sku": "A-1", "quantity": 1}]);
     for body in [untracked, bundle, product("NONE", "active")] {
-        shop.change(Method::POST, "/v1/products", body).await;
+        shop.ok(Method::POST, "/v1/products", body).await;
     }
     for (sku, delta) in [("A-1", 4), ("A-2", 4), ("B-1", 5)] {
         let path = format!("/v1/stock/{sku}/adjustments");
-        shop.change(Method::POST, &path, json!({"delta": delta}))
-            .await;
+        shop.ok(Method::POST, &path, json!({"delta": delta})).await;
     }
     for scope in [Scope::CatalogWrite, Scope::StockRead] {
-        let key = shop.0.key(&[Scope::CatalogRead, scope]).await;
-        let request = shop.0.get_as(&key, "/v1/search?sort=stock");
+        let key = shop.world.key(&[Scope::CatalogRead, scope]).await;
+        let request = shop.get_as(&key, "/v1/search?sort=stock");
         assert_eq!(request.status().await, 403);
     }
 
-    shop.1 = shop.0.key(&[Scope::CatalogWrite, Scope::StockRead]).await;
+    shop.client.key = shop
+        .world
+        .key(&[Scope::CatalogWrite, Scope::StockRead])
+        .await;
     assert_eq!(
-        shop.skus("sort=stock").await,
+        find_skus(&shop, "sort=stock").await,
         ["NONE", "B-1", "A-1", "GIFT", "KIT"]
     );
     assert_eq!(
-        shop.skus("sort=stock&attribute=color:red").await,
+        find_skus(&shop, "sort=stock&attribute=color:red").await,
         ["B-1", "A-1"]
     );
-    let first = shop.search("sort=-stock&limit=1").await;
+    let first = search(&shop, "sort=-stock&limit=1").await;
     assert_eq!(first["items"][0]["slug"], "alpine");
     let cursor = first["next_cursor"].as_str().unwrap();
     assert_eq!(
-        shop.skus(&format!("sort=-stock&cursor={cursor}")).await,
+        find_skus(&shop, &format!("sort=-stock&cursor={cursor}")).await,
         ["B-1", "NONE", "KIT", "GIFT"]
     );
 }
 
 async fn items_follow_changes_of_variants_stock_and_categories(world: World) {
-    let shop = Shop::fill(world).await;
-    let adjust = shop.0.post_as(&shop.1, "/v1/stock/A-2/adjustments");
+    let shop = hoodie_shop(world).await;
+    let adjust = shop.request(Method::POST, "/v1/stock/A-2/adjustments");
     assert!(
         adjust
             .json(&json!({"delta": 50}))
@@ -285,47 +280,46 @@ async fn items_follow_changes_of_variants_stock_and_categories(world: World) {
             .await
             .is_success()
     );
-    assert_eq!(shop.skus("in_stock=true").await, ["A-2"]);
+    assert_eq!(find_skus(&shop, "in_stock=true").await, ["A-2"]);
     assert_eq!(
-        shop.search("q=alpine").await["items"][0]["availability"],
+        search(&shop, "q=alpine").await["items"][0]["availability"],
         "in_stock"
     );
 
     let path = "/v1/products/beach";
     let edit =
         json!({"categories": ["Men/Tops", "Sale"], "variants": [{"sku": "B-2", "enabled": true}]});
-    shop.change(Method::PATCH, path, edit).await;
-    assert_eq!(shop.skus("sort=price").await, ["B-2", "A-1"]);
+    shop.ok(Method::PATCH, path, edit).await;
+    assert_eq!(find_skus(&shop, "sort=price").await, ["B-2", "A-1"]);
     assert_eq!(
-        shop.search("sort=price").await["items"][0]["price_range"]["max"],
+        search(&shop, "sort=price").await["items"][0]["price_range"]["max"],
         5000
     );
-    assert_eq!(shop.search("category=Sale").await["total"], 1);
-    shop.change(
+    assert_eq!(search(&shop, "category=Sale").await["total"], 1);
+    shop.ok(
         Method::PATCH,
         "/v1/categories/Men%2FTops",
         json!({"parent": "Sale"}),
     )
     .await;
-    assert_eq!(shop.search("category=Sale").await["total"], 2);
-    assert_eq!(shop.search("category=Men").await["total"], 0);
-    let page = shop.search("q=beach+hoodie&sort=price").await;
+    assert_eq!(search(&shop, "category=Sale").await["total"], 2);
+    assert_eq!(search(&shop, "category=Men").await["total"], 0);
+    let page = search(&shop, "q=beach+hoodie&sort=price").await;
     assert_eq!(
         (&page["total"], &page["similar"][0]["variant"]["sku"]),
         (&json!(1), &json!("A-1"))
     );
 
-    let delete = shop.0.request(Method::DELETE, path).bearer_auth(&shop.1);
+    let delete = shop.request(Method::DELETE, path);
     assert_eq!(delete.header("if-match", "*").status().await, 204);
     let is_gone = async || {
-        shop.0.get("/v1/search?sort=price").read_json().await["items"][0]["variant"]["sku"] == "A-1"
+        shop.visit("/v1/search?sort=price").read_json().await["items"][0]["variant"]["sku"] == "A-1"
     };
     eventually("shoppers see the deletion", SOON, is_gone).await;
 }
 
 async fn attribute_filters_and_facets_ignore_case(world: World) {
-    let key = world.key(&[Scope::CatalogWrite]).await;
-    let shop = Shop(world, key);
+    let shop = Shop::with_scopes(world, &[Scope::CatalogWrite]).await;
     for (sku, attributes) in [
         ("A", json!({"Size": "M", "Färbung": "Grün"})),
         ("B", json!({"size": "m"})),
@@ -333,7 +327,7 @@ async fn attribute_filters_and_facets_ignore_case(world: World) {
     ] {
         let mut lamp = product(sku, "active");
         lamp["attributes"] = attributes;
-        shop.change(Method::POST, "/v1/products", lamp).await;
+        shop.ok(Method::POST, "/v1/products", lamp).await;
     }
     for (filter, expected) in [
         ("size:m", &["B", "A"][..]),
@@ -344,19 +338,19 @@ async fn attribute_filters_and_facets_ignore_case(world: World) {
         ("size:m&attribute=Size:XL", &["C", "B", "A"]),
     ] {
         let query = format!("attribute={filter}&sort=newest");
-        assert_eq!(shop.skus(&query).await, expected, "{filter}");
-        let page = shop.search(&query).await;
+        assert_eq!(find_skus(&shop, &query).await, expected, "{filter}");
+        let page = search(&shop, &query).await;
         assert_eq!(page["unmatched_filters"], json!([]), "{filter}");
     }
     for query in ["facet=size", "facet=SIZE"] {
-        let page = shop.search(query).await;
+        let page = search(&shop, query).await;
         let values = &page["facets"][0]["values"];
         let medium = values[0]["value"].as_str().unwrap();
         assert!(["M", "m"].contains(&medium), "{page}");
         let expected = json!([{"value": medium, "count": 2}, {"value": "XL", "count": 1}]);
         assert_eq!(values, &expected, "{query}");
     }
-    let filtered = shop.search("facet=size&attribute=Size:xl").await;
+    let filtered = search(&shop, "facet=size&attribute=Size:xl").await;
     let values = &filtered["facets"][0]["values"];
     assert_eq!(values[0]["count"], 2);
     assert_eq!(
@@ -366,8 +360,8 @@ async fn attribute_filters_and_facets_ignore_case(world: World) {
 }
 
 async fn a_category_is_found_by_its_present_name_and_those_of_its_ancestors(world: World) {
-    let shop = Shop::fill(world).await;
-    shop.change(Method::PUT, "/v1/categories/c7", json!({"name": "Outlet"}))
+    let shop = hoodie_shop(world).await;
+    shop.ok(Method::PUT, "/v1/categories/c7", json!({"name": "Outlet"}))
         .await;
     for (key, edit, old, new) in [
         (
@@ -379,23 +373,34 @@ async fn a_category_is_found_by_its_present_name_and_those_of_its_ancestors(worl
         ("Men", json!({"name": "Gents"}), "men", "gents"),
         ("Men%2FTops", json!({"parent": "c7"}), "gents", "outlet"),
     ] {
-        assert_eq!(shop.search(&format!("q={old}")).await["total"], 2, "{old}");
-        shop.change(Method::PATCH, &format!("/v1/categories/{key}"), edit)
+        assert_eq!(
+            search(&shop, &format!("q={old}")).await["total"],
+            2,
+            "{old}"
+        );
+        shop.ok(Method::PATCH, &format!("/v1/categories/{key}"), edit)
             .await;
-        assert_eq!(shop.search(&format!("q={new}")).await["total"], 2, "{new}");
-        assert_eq!(shop.search(&format!("q={old}")).await["total"], 0, "{old}");
+        assert_eq!(
+            search(&shop, &format!("q={new}")).await["total"],
+            2,
+            "{new}"
+        );
+        assert_eq!(
+            search(&shop, &format!("q={old}")).await["total"],
+            0,
+            "{old}"
+        );
     }
 }
 
 async fn prices_have_the_currency_of_the_shop_and_nothing_private(world: World) {
-    let key = world.key(&[Scope::CatalogWrite]).await;
-    let shop = Shop(world, key);
+    let shop = Shop::with_scopes(world, &[Scope::CatalogWrite]).await;
     assert_eq!(
-        shop.search("price_max=5000").await["price_range"],
+        search(&shop, "price_max=5000").await["price_range"],
         Value::Null
     );
     for currency in ["EUR", "JPY"] {
-        let request = shop.0.request(Method::PUT, "/v1/shop").bearer_auth(&shop.1);
+        let request = shop.request(Method::PUT, "/v1/shop");
         request
             .json(&json!({"currency": currency}))
             .fetch()
@@ -414,14 +419,9 @@ async fn prices_have_the_currency_of_the_shop_and_nothing_private(world: World) 
         lamp["regular_price"] = 2900.into();
         lamp["cost"] = 700.into();
         lamp["sale"] = sale;
-        shop.0
-            .post_as(&shop.1, "/v1/products")
-            .json(&lamp)
-            .fetch()
-            .created()
-            .await;
+        shop.create_product(lamp).await;
     }
-    let page = shop.search("sort=price").await;
+    let page = search(&shop, "sort=price").await;
     assert_eq!(
         page["price_range"],
         json!({"min": 1900, "max": 2900, "min_decimal": "1900", "max_decimal": "2900", "currency": "JPY"})
@@ -440,19 +440,17 @@ async fn prices_have_the_currency_of_the_shop_and_nothing_private(world: World) 
         !text.contains("cost") && !text.contains("2100-01"),
         "{text}"
     );
-    assert_eq!(shop.search("price_max=1899").await["total"], 0);
+    assert_eq!(search(&shop, "price_max=1899").await["total"], 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cursor_continues_on_another_server_and_popularity_reaches_it() {
-    let shop = Shop::fill(World::start().await).await;
-    let first = shop.search("q=hodie&limit=1").await;
-    let other = World::over(&shop.0.store.config().url, Options::default()).await;
+    let shop = hoodie_shop(World::start().await).await;
+    let first = search(&shop, "q=hodie&limit=1").await;
+    let other = World::over(&shop.world.store.config().url, Options::default()).await;
     let cursor = first["next_cursor"].as_str().unwrap();
     let second = other
-        .get(&format!("/v1/search?q=hodie&facet=size&cursor={cursor}"))
-        .fetch()
-        .ok()
+        .json(&format!("/v1/search?q=hodie&facet=size&cursor={cursor}"))
         .await;
     assert_eq!(
         [
@@ -469,7 +467,7 @@ async fn a_cursor_continues_on_another_server_and_popularity_reaches_it() {
     ] {
         problem(
             other
-                .get(&format!("/v1/{path}&cursor={cursor}"))
+                .visit(&format!("/v1/{path}&cursor={cursor}"))
                 .fetch()
                 .await,
             "invalid-cursor",
@@ -486,13 +484,13 @@ async fn a_cursor_continues_on_another_server_and_popularity_reaches_it() {
     stanchion_storefront::CatalogCache::purge_lists(&other.store)
         .await
         .unwrap();
-    assert_eq!(shop.skus("sort=popular").await, ["A-1", "B-1"]);
-    assert_eq!(shop.skus("sort=popular&offset=1").await, ["B-1"]);
+    assert_eq!(find_skus(&shop, "sort=popular").await, ["A-1", "B-1"]);
+    assert_eq!(find_skus(&shop, "sort=popular&offset=1").await, ["B-1"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bad_parameters_are_explained() {
-    let shop = Shop::fill(World::start().await).await;
+    let shop = hoodie_shop(World::start().await).await;
     let repeated = |text: &str, times| {
         (0..times)
             .map(|n: u32| text.replace('#', &n.to_string()))
@@ -515,7 +513,7 @@ async fn bad_parameters_are_explained() {
         (&repeated("slug=s#&", 101), "at most 100"),
         (&repeated("sku=S#&", 101), "at most 100"),
     ] {
-        let response = shop.0.get(&format!("/v1/search?{query}")).fetch().await;
+        let response = shop.visit(&format!("/v1/search?{query}")).fetch().await;
         assert_contains(
             problem(response, "bad-request").await["detail"]
                 .as_str()

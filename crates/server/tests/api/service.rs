@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use reqwest::{Method, StatusCode};
-use stanchion_testkit::{Postgres, PostgresOptions, assert_contains, eventually};
+use stanchion_testkit::{
+    Fetch as _, Postgres, PostgresOptions, assert_contains, eventually, id_of, problem,
+};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, World, id_of, problem};
+use crate::world::{Options, World};
 
 #[tokio::test]
 async fn every_response_has_a_request_id_a_trace_and_security_headers() {
@@ -14,7 +16,7 @@ async fn every_response_has_a_request_id_a_trace_and_security_headers() {
     let parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
     for path in ["/v1/products", "/healthz", "/nowhere", "/v1/keys"] {
         let request = world
-            .get(path)
+            .visit(path)
             .header("x-request-id", "mine-1")
             .header("traceparent", parent);
         let response = request.fetch().await;
@@ -35,8 +37,8 @@ async fn every_response_has_a_request_id_a_trace_and_security_headers() {
         );
         assert!(!response.headers().contains_key("server"));
     }
-    let first = world.get("/healthz").fetch().await.headers()["x-request-id"].clone();
-    let second = world.get("/healthz").fetch().await.headers()["x-request-id"].clone();
+    let first = world.visit("/healthz").fetch().await.headers()["x-request-id"].clone();
+    let second = world.visit("/healthz").fetch().await.headers()["x-request-id"].clone();
     assert_ne!(first, second);
 }
 
@@ -46,9 +48,9 @@ async fn metrics_contain_requests_errors_and_durations_by_route() {
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let (made, _) = world.product(&writer, "A", "active").await;
     let place = format!("/v1/products/{}", id_of(&made));
-    world.get(&place).fetch().await;
+    world.visit(&place).fetch().await;
     world.request(Method::DELETE, &place).fetch().await;
-    let text = world.get("/metrics").read_text().await;
+    let text = world.visit("/metrics").read_text().await;
     for wanted in [
         "stanchion_http_requests_total{method=\"GET\",route=\"/v1/products/{product}\",status=\"200\"}",
         "stanchion_http_requests_total{method=\"DELETE\",route=\"/v1/products/{product}\",status=\"401\"}",
@@ -78,25 +80,25 @@ async fn requests_fail_while_postgres_is_unavailable() {
     let place = format!("/v1/products/{}", id_of(&made));
     server.sigkill().await;
     let unavailable = StatusCode::SERVICE_UNAVAILABLE;
-    world.wait_for_status("/readyz", unavailable).await;
-    problem(world.get("/readyz").fetch().await, "unavailable").await;
+    world.wait_for_status("/readyz", unavailable.as_u16()).await;
+    problem(world.visit("/readyz").fetch().await, "unavailable").await;
     let max_wait = Duration::from_secs(20);
-    let read = world.get(&place).timeout(max_wait).fetch().await;
+    let read = world.visit(&place).timeout(max_wait).fetch().await;
     assert_eq!(read.headers()["retry-after"], "1");
     problem(read, "unavailable").await;
     let with_key = world.get_as(&writer, "/v1/keys").timeout(max_wait);
     problem(with_key.fetch().await, "unavailable").await;
-    assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/healthz").status().await, StatusCode::OK);
     server.start_again().await;
-    let is_ready = async || world.get("/readyz").status().await == StatusCode::OK;
+    let is_ready = async || world.visit("/readyz").status().await == StatusCode::OK;
     eventually("the server recovers", Duration::from_secs(30), is_ready).await;
-    assert_eq!(world.get(&place).status().await, StatusCode::OK);
+    assert_eq!(world.visit(&place).status().await, StatusCode::OK);
 }
 
 #[tokio::test]
 async fn metrics_with_a_separate_listener_are_not_public() {
     let world =
         World::with_http(|http| http.metrics_listen = Some(([127, 0, 0, 1], 0).into())).await;
-    problem(world.get("/metrics").fetch().await, "not-found").await;
+    problem(world.visit("/metrics").fetch().await, "not-found").await;
     assert!(world.routes.iter().all(|route| route.path != "/metrics"));
 }

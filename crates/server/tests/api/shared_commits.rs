@@ -6,10 +6,13 @@ use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder, StatusCode};
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
-use stanchion_testkit::{Database, Direction, Postgres, Proxy, assert_contains, eventually};
+use stanchion_testkit::{
+    Database, Direction, Fetch as _, Pending as _, Postgres, Proxy, assert_contains, eventually,
+    id_of, on_both_databases,
+};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, Pending as _, SOON, World, id_of, merged, product};
+use crate::world::{Options, SOON, World, merged, migrated_postgres, product};
 
 on_both_databases! {
     a_refused_product_does_not_fail_the_others
@@ -91,7 +94,7 @@ async fn concurrent_retries_create_one_product(world: World) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn new_products_share_commits_and_do_not_wait_for_a_locked_sku() {
-    let database = Postgres::shared().await.empty_database().await;
+    let database = migrated_postgres().await;
     let world = World::over(database.url(), Options::default()).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let create_many = |prefix: &str| {
@@ -128,7 +131,7 @@ async fn new_products_share_commits_and_do_not_wait_for_a_locked_sku() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn new_prices_share_commits_and_do_not_wait_for_a_locked_variant() {
-    let database = Postgres::shared().await.empty_database().await;
+    let database = migrated_postgres().await;
     let world = World::over(database.url(), Options::default()).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let mut products = Vec::new();
@@ -182,7 +185,7 @@ async fn an_unknown_commit_and_a_dropped_request_still_reach_the_cache() {
     let (lamp, _) = world.product(&writer, "LAMP", "active").await;
     let path = format!("/v1/products/{}", id_of(&lamp));
     let has_version = async |version: i64| {
-        let page: Value = world.get(&path).fetch().await.json().await.unwrap();
+        let page: Value = world.visit(&path).fetch().await.json().await.unwrap();
         page["version"] == version
     };
     let start_held_write = async |price| {
@@ -222,7 +225,7 @@ async fn an_unknown_commit_and_a_dropped_request_still_reach_the_cache() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_deadlock_in_the_last_flight_of_a_new_product_is_retried() {
-    let database = Postgres::shared().await.empty_database().await;
+    let database = migrated_postgres().await;
     let world = World::over(database.url(), Options::default()).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     // It fails the shared transaction, and then the request's own.

@@ -1,14 +1,14 @@
 //! Clients that hold connections, memory or permits without using them.
 
 use reqwest::StatusCode;
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{Fetch as _, assert_contains, eventually, problem};
 use stanchion_web::auth::Scope;
 use tokio::sync::Mutex;
 
 use crate::http2::NonReadingClient;
 use crate::listener::begun;
 use crate::raw::Raw;
-use crate::world::{Fetch as _, SOON, World, client, problem};
+use crate::world::{SOON, World, client};
 
 /// Path of a response without a body, so that the client has read it completely.
 const EMPTY: &str = "/docs";
@@ -41,14 +41,14 @@ async fn pings_do_not_keep_a_connection_open() {
 #[tokio::test]
 async fn memory_of_unread_responses_is_bounded() {
     let world = World::with_http(|http| http.max_unread_bytes = 1 << 20).await;
-    let document = world.get("/openapi.json").fetch().await;
+    let document = world.visit("/openapi.json").fetch().await;
     let size = document.bytes().await.unwrap().len();
     let mut client = NonReadingClient::connect(world.address).await;
     for _ in 0..=(1 << 20) / size {
         client.get("/openapi.json", "").await;
     }
     is_closed_soon(client).await;
-    assert_eq!(world.get("/openapi.json").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/openapi.json").status().await, StatusCode::OK);
 }
 
 #[tokio::test]
@@ -108,12 +108,12 @@ async fn health_checks_succeed_while_requests_use_all_connections() {
     let world = World::with_http(|http| http.max_connections = 2).await;
     let _busy = [begun(&world, 100).await, begun(&world, 100).await];
     assert_contains(&probe(&world).await, "connection: close");
-    assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
-    let refused = problem(world.get("/v1/products").fetch().await, "overloaded").await;
+    assert_eq!(world.visit("/readyz").status().await, StatusCode::OK);
+    let refused = problem(world.visit("/v1/products").fetch().await, "overloaded").await;
     let detail = "the server has reached the maximum number of connections";
     assert_eq!(refused["detail"], detail);
     let operator = world.key(&[Scope::Ops]).await;
-    let mitigations = world.get("/v1/mitigations").bearer_auth(operator);
+    let mitigations = world.visit("/v1/mitigations").bearer_auth(operator);
     assert_eq!(mitigations.status().await, StatusCode::OK);
     let mut silent = Vec::new();
     for _ in 0..200 {
@@ -157,7 +157,7 @@ async fn a_draining_server_moves_its_clients_and_still_serves_them() {
     let response = first.rest().await;
     assert_contains(&response, "connection: close");
     assert!(response.ends_with("ok\n"), "{response}");
-    assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/healthz").status().await, StatusCode::OK);
 }
 
 #[tokio::test]

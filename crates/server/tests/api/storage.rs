@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use reqwest::StatusCode;
 use serde_json::{Value, json};
-use stanchion_testkit::SqliteFile;
+use stanchion_testkit::{DatabaseKind, Fetch as _, problem};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, World, merged, open, problem, product};
+use crate::world::{Options, World, merged, migrated, open, product};
 
 /// Returns a product of 9 kB.
 fn large(sku: &str) -> Value {
@@ -43,7 +43,7 @@ async fn a_full_disk_is_reported_and_no_data_is_lost() {
     assert_eq!(refused["detail"], "the database has no space left");
     assert!(made > 0);
     // Otherwise a full disk would remove all servers from the load balancer.
-    assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/readyz").status().await, StatusCode::OK);
     let export = world.get_as(&writer, "/v1/catalog/export");
     assert_eq!(export.read_text().await.lines().count(), made);
     let import = world.post_as(&writer, "/v1/catalog/import");
@@ -54,7 +54,7 @@ async fn a_full_disk_is_reported_and_no_data_is_lost() {
 
 #[tokio::test]
 async fn a_locked_sqlite_file_is_reported_until_it_is_unlocked() {
-    let file = SqliteFile::temporary();
+    let file = migrated(DatabaseKind::Sqlite).await;
     let options = Options {
         database: Some(|config| config.acquire_timeout = Duration::from_millis(100)),
         ..Options::default()
@@ -66,7 +66,7 @@ async fn a_locked_sqlite_file_is_reported_until_it_is_unlocked() {
     let refused = post(&world, &writer, "A").await;
     assert_eq!(refused.headers()["retry-after"], "1");
     problem(refused, "unavailable").await;
-    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/v1/products").status().await, StatusCode::OK);
     held.rollback().await.unwrap();
     stanchion_testkit::eventually("the file is unlocked", crate::world::SOON, || async {
         post(&world, &writer, "A").await.status() == StatusCode::CREATED

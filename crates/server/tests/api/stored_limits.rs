@@ -2,10 +2,10 @@
 
 use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};
-use stanchion_testkit::{SqliteFile, eventually};
+use stanchion_testkit::{DatabaseKind, Fetch as _, Pending as _, eventually, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, Pending as _, SOON, World, each, header, merged};
+use crate::world::{Options, SOON, World, each, header, merged, migrated};
 
 const CATEGORIES: &str = "/v1/categories";
 
@@ -41,25 +41,28 @@ async fn a_stored_limit_protects_its_routes_until_it_is_changed(world: World) {
     let stored = put(&world, "crawlers", on_categories()).created().await;
     assert_eq!(merged(stored.clone(), &on_categories()), stored);
     assert_eq!([&stored["fallback"], &stored["initial"]], ["share", "full"]);
-    let first = world.get(CATEGORIES).fetch().await;
+    let first = world.visit(CATEGORIES).fetch().await;
     assert_eq!(first.status(), StatusCode::OK);
     assert!(header(&first, "ratelimit-policy").starts_with("\"crawlers\""));
-    let denied = world.get(CATEGORIES).fetch().refused(429, "quota-exceeded");
+    let denied = world
+        .visit(CATEGORIES)
+        .fetch()
+        .refused(429, "quota-exceeded");
     assert_eq!(denied.await["violated-policies"], json!(["crawlers"]));
-    world.get("/v1/products").fetch().ok().await;
+    world.json("/v1/products").await;
     let key = world.key(&[Scope::CatalogRead]).await;
     world.get_as(&key, CATEGORIES).fetch().ok().await;
 
     // A limit can be sent back as it was read, and keeps its buckets.
     put(&world, "crawlers", stored).ok().await;
-    assert_eq!(world.get(CATEGORIES).status().await, 429);
+    assert_eq!(world.visit(CATEGORIES).status().await, 429);
     let reset = "/crawlers/bucket/reset?key=::ffff:127.0.0.1";
     call(&world, Method::POST, reset, None).ok().await;
-    world.get(CATEGORIES).fetch().ok().await;
+    world.json(CATEGORIES).await;
 
     let moved = json!({"per": "key", "callers": "all", "routes": ["GET /v1/products"]});
     put(&world, "crawlers", moved).ok().await;
-    world.get(CATEGORIES).fetch().ok().await;
+    world.json(CATEGORIES).await;
     world.get_as(&key, "/v1/products").fetch().ok().await;
     assert_eq!(world.get_as(&key, "/v1/products").status().await, 429);
     assert_eq!(
@@ -76,8 +79,8 @@ async fn an_update_of_a_limit_keeps_omitted_fields(world: World) {
         let updated = put(&world, name, json!({})).ok().await;
         assert_eq!(merged(updated.clone(), &fields), updated);
     }
-    world.get(CATEGORIES).fetch().ok().await;
-    assert_eq!(world.get(CATEGORIES).status().await, 429);
+    world.json(CATEGORIES).await;
+    assert_eq!(world.visit(CATEGORIES).status().await, 429);
 
     let closed = put(&world, "mails", json!({"fallback": "deny"})).ok().await;
     assert_eq!(closed.get("servers"), None);
@@ -94,14 +97,14 @@ async fn the_number_of_limits_on_routes_is_bounded(world: World) {
     more.refused(409, "too-many-limits").await;
     put(&world, "limit-0", on_categories()).ok().await;
     put(&world, "more", json!({})).created().await;
-    world.get(CATEGORIES).fetch().ok().await;
+    world.json(CATEGORIES).await;
 }
 
 #[tokio::test]
 async fn a_stored_limit_on_all_routes_can_always_be_removed() {
     let world = World::start().await;
     put(&world, "all", json!({"per": "global"})).created().await;
-    world.get(CATEGORIES).fetch().ok().await;
+    world.json(CATEGORIES).await;
     let key = world.key(&Scope::ALL).await;
     assert_eq!(world.get_as(&key, "/v1/stock").status().await, 429);
     let open =
@@ -124,7 +127,7 @@ async fn refused_callers_pay_only_into_their_own_buckets() {
         put(&world, "own", json!({"per": "key"})).created().await;
         let outsider = world.key(&[Scope::LimitsCheck]).await;
         for expected in [403, 429] {
-            assert_eq!(world.get("/v1/locations").status().await, 401);
+            assert_eq!(world.visit("/v1/locations").status().await, 401);
             assert_eq!(world.get_as("garbage", "/v1/locations").status().await, 401);
             assert_eq!(
                 world.get_as(&outsider, "/v1/locations").status().await,
@@ -185,7 +188,7 @@ async fn all_errors_of_a_placement_are_named() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stored_limit_reaches_running_and_new_servers() {
-    let file = SqliteFile::temporary();
+    let file = migrated(DatabaseKind::Sqlite).await;
     let start = async |settings| {
         let options = Options {
             settings,
@@ -202,7 +205,7 @@ async fn a_stored_limit_reaches_running_and_new_servers() {
     let new = start("").await;
     let disabled = start("limiter.enabled = false").await;
     let is_limited = async |world: &World| {
-        let response = world.get(CATEGORIES).fetch().await;
+        let response = world.visit(CATEGORIES).fetch().await;
         response.headers().contains_key("ratelimit")
     };
     assert!(is_limited(&new).await && !is_limited(&disabled).await);
@@ -222,7 +225,7 @@ fn drain(limit: &str, key: &str) -> Value {
 
 #[tokio::test]
 async fn a_check_cannot_drain_a_limit_on_routes() {
-    let file = SqliteFile::temporary();
+    let file = migrated(DatabaseKind::Sqlite).await;
     let world = World::over(&file.url(), Options::default()).await;
     let on_route = json!({"per": "route", "routes": ["GET /v1/categories"]});
     put(&world, "stored", on_route).created().await;
@@ -248,7 +251,7 @@ async fn a_check_cannot_drain_a_limit_on_routes() {
         let refusal = check.fetch().refused(403, "forbidden").await;
         assert_eq!(refusal["scope"], "limits:admin");
     }
-    world.get(CATEGORIES).fetch().ok().await;
+    world.json(CATEGORIES).await;
     let check = world.post_as(&key, "/v1/limits/check").json(&mail);
     assert_eq!(check.fetch().ok().await["allowed"], true);
 
@@ -281,8 +284,8 @@ async fn debts_from_checks_do_not_follow_a_limit_to_a_route(world: World) {
         .await;
     let on_route = json!({"per": "route", "routes": ["GET /v1/categories"]});
     put(&world, "moved", on_route).ok().await;
-    assert_eq!(world.get(CATEGORIES).status().await, 200);
-    assert_eq!(world.get(CATEGORIES).status().await, 429);
+    assert_eq!(world.visit(CATEGORIES).status().await, 200);
+    assert_eq!(world.visit(CATEGORIES).status().await, 429);
 }
 
 #[tokio::test]

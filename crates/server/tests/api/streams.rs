@@ -7,9 +7,10 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_stock::{Adjust, Lines, Reserve};
 use stanchion_testkit::data::{RETAIL_PRODUCTS, retail_products};
+use stanchion_testkit::{Fetch as _, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World, problem, product};
+use crate::world::{World, product};
 
 async fn import(world: &World, key: &str, body: Vec<u8>) -> Vec<Value> {
     import_to(world, key, "", body).await

@@ -14,11 +14,11 @@ use rustls::pki_types::pem::PemObject as _;
 use serde_json::{Value, json};
 use stanchion_kernel::settings::ServerUrl;
 use stanchion_kernel::{Clock, Timestamp};
-use stanchion_testkit::{TempDir, eventually};
+use stanchion_testkit::{Fetch as _, TempDir, eventually};
 use stanchion_web::AuthConfig;
 use tokio::net::TcpListener;
 
-use crate::world::{Fetch as _, Options, SOON, World};
+use crate::world::{Options, SOON, World};
 
 const RSA: &[u8] = include_bytes!("tokens/rsa_for_tests.pem");
 const ISSUER: &str = "https://issuer.example";

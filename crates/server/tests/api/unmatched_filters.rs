@@ -2,9 +2,11 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of, product};
+use crate::shop::Shop;
+use crate::world::{World, product};
 
 on_both_databases! {
     a_listing_outlives_the_last_product_with_its_facet
@@ -21,50 +23,40 @@ fn is_supported(route: &str, query: &str) -> bool {
     route.starts_with("search") || !query.contains("attribute=")
 }
 
-struct Shop {
-    world: World,
-    key: String,
+/// Sells the lamps `a` and `b` in `Desk`, and `c` in `Floor`.
+async fn lamp_shop(world: World) -> Shop {
+    let shop = Shop::with_scopes(world, &[Scope::CatalogWrite]).await;
+    for (sku, category) in [("a", "Desk"), ("b", "Desk"), ("c", "Floor")] {
+        create(
+            &shop,
+            sku,
+            "active",
+            category,
+            json!({"color": "moss", "watts": 40}),
+        )
+        .await;
+    }
+    shop
 }
 
-impl FromWorld for Shop {
-    /// Creates the lamps `a` and `b` in `Desk`, and `c` in `Floor`.
-    async fn from_world(world: World) -> Self {
-        let key = world.key(&[Scope::CatalogWrite]).await;
-        let shop = Self { world, key };
-        for (sku, category) in [("a", "Desk"), ("b", "Desk"), ("c", "Floor")] {
-            shop.create(
-                sku,
-                "active",
-                category,
-                json!({"color": "moss", "watts": 40}),
-            )
-            .await;
-        }
-        shop
-    }
+/// Creates a product whose slug is its SKU, and returns its path.
+async fn create(shop: &Shop, sku: &str, status: &str, category: &str, attributes: Value) -> String {
+    let mut new = product(sku, status);
+    new["slug"] = sku.into();
+    new["categories"] = json!([category]);
+    new["attributes"] = attributes;
+    let created = shop.create_product(new).await;
+    format!("/v1/products/{}", id_of(&created))
 }
 
-impl Shop {
-    /// Creates a product whose slug is its SKU, and returns its path.
-    async fn create(&self, sku: &str, status: &str, category: &str, attributes: Value) -> String {
-        let mut new = product(sku, status);
-        new["slug"] = sku.into();
-        new["categories"] = json!([category]);
-        new["attributes"] = attributes;
-        let request = self.world.post_as(&self.key, "/v1/products").json(&new);
-        let created = request.fetch().created().await;
-        format!("/v1/products/{}", id_of(&created))
-    }
-
-    /// Reads the newest state without a key.
-    async fn public(&self, path: &str) -> Value {
-        let request = self.world.get(&format!("/v1/{path}"));
-        request
-            .header("cache-control", "no-cache, stale-if-error=0")
-            .fetch()
-            .ok()
-            .await
-    }
+/// Reads the newest state without a key.
+async fn read_public(shop: &Shop, path: &str) -> Value {
+    let request = shop.visit(&format!("/v1/{path}"));
+    request
+        .header("cache-control", "no-cache, stale-if-error=0")
+        .fetch()
+        .ok()
+        .await
 }
 
 fn skus(page: &Value) -> Vec<&str> {
@@ -88,25 +80,16 @@ fn unmatched(page: &Value) -> String {
     filters.iter().map(parameter).collect::<Vec<_>>().join("&")
 }
 
-async fn a_listing_outlives_the_last_product_with_its_facet(shop: Shop) {
-    let path = shop
-        .create("d", "active", "Garden", json!({"season": "summer"}))
-        .await;
+async fn a_listing_outlives_the_last_product_with_its_facet(world: World) {
+    let shop = lamp_shop(world).await;
+    let path = create(&shop, "d", "active", "Garden", json!({"season": "summer"})).await;
     let listing = "search?category=desk&facet=season&facet=color";
-    let before = shop.public(listing).await;
+    let before = read_public(&shop, listing).await;
     assert_eq!(skus(&before), ["b", "a"]);
 
-    let archive = shop
-        .world
-        .overwrite(Method::PATCH, &path)
-        .bearer_auth(&shop.key);
-    archive
-        .json(&json!({"status": "archived"}))
-        .fetch()
-        .ok()
-        .await;
-    assert_eq!(shop.public(listing).await, before);
-    let all = shop.public("search?facet=season").await;
+    shop.patch(&path, json!({"status": "archived"})).await;
+    assert_eq!(read_public(&shop, listing).await, before);
+    let all = read_public(&shop, "search?facet=season").await;
     assert_eq!((skus(&all), &*unmatched(&all)), (vec!["c", "b", "a"], ""));
     assert_eq!(
         all["facets"],
@@ -114,11 +97,9 @@ async fn a_listing_outlives_the_last_product_with_its_facet(shop: Shop) {
     );
 }
 
-async fn an_unmatched_filter_is_named_and_matches_nothing(shop: Shop) {
-    let create = shop
-        .world
-        .request(Method::PUT, "/v1/categories/Empty")
-        .bearer_auth(&shop.key);
+async fn an_unmatched_filter_is_named_and_matches_nothing(world: World) {
+    let shop = lamp_shop(world).await;
+    let create = shop.request(Method::PUT, "/v1/categories/Empty");
     assert_eq!(create.json(&json!({})).status().await, 201);
     for route in ROUTES {
         for (query, expected) in [
@@ -136,7 +117,7 @@ async fn an_unmatched_filter_is_named_and_matches_nothing(shop: Shop) {
             if !is_supported(route, query) {
                 continue;
             }
-            let page = shop.public(&format!("{route}{query}")).await;
+            let page = read_public(&shop, &format!("{route}{query}")).await;
             assert_eq!(
                 (skus(&page), &*unmatched(&page)),
                 (vec![], expected),
@@ -144,17 +125,16 @@ async fn an_unmatched_filter_is_named_and_matches_nothing(shop: Shop) {
             );
         }
     }
-    let by_number = shop.public("search?attribute=watts:40").await;
+    let by_number = read_public(&shop, "search?attribute=watts:40").await;
     assert_eq!((skus(&by_number).len(), &*unmatched(&by_number)), (3, ""));
     for route in ROUTES {
-        let drafts = shop
-            .public(&format!("{route}status=draft&category=desk"))
-            .await;
+        let drafts = read_public(&shop, &format!("{route}status=draft&category=desk")).await;
         assert_eq!(unmatched(&drafts), "category=desk", "{route}");
     }
 }
 
-async fn shoppers_cannot_tell_a_draft_from_nothing(shop: Shop) {
+async fn shoppers_cannot_tell_a_draft_from_nothing(world: World) {
+    let shop = lamp_shop(world).await;
     let mut paths = vec![
         "search?slug=secret".to_owned(),
         "search?facet=launch&facet=*".to_owned(),
@@ -177,9 +157,10 @@ async fn shoppers_cannot_tell_a_draft_from_nothing(shop: Shop) {
     }
     let mut before = Vec::new();
     for path in &paths {
-        before.push(shop.public(path).await);
+        before.push(read_public(&shop, path).await);
     }
-    shop.create(
+    create(
+        &shop,
         "secret",
         "draft",
         "Spring",
@@ -188,12 +169,7 @@ async fn shoppers_cannot_tell_a_draft_from_nothing(shop: Shop) {
     .await;
     for (path, before) in paths.iter().zip(before) {
         // An editor reads first, so that a cache would have the editor's page.
-        let own = shop
-            .world
-            .get_as(&shop.key, &format!("/v1/{path}"))
-            .fetch()
-            .ok()
-            .await;
+        let own = shop.get(&format!("/v1/{path}")).await;
         if path.starts_with("products") || path.contains("status=draft") {
             assert_eq!(
                 (skus(&own), &*unmatched(&own)),
@@ -201,11 +177,12 @@ async fn shoppers_cannot_tell_a_draft_from_nothing(shop: Shop) {
                 "{path}"
             );
         }
-        assert_eq!(shop.public(path).await, before, "{path}");
+        assert_eq!(read_public(&shop, path).await, before, "{path}");
     }
 }
 
-async fn categories_slugs_and_skus_can_be_repeated(shop: Shop) {
+async fn categories_slugs_and_skus_can_be_repeated(world: World) {
+    let shop = lamp_shop(world).await;
     for (query, expected, named) in [
         ("category=Desk&category=floor", &["c", "b", "a"][..], ""),
         ("category=floor&category=wall", &["c"], "category=wall"),
@@ -218,41 +195,36 @@ async fn categories_slugs_and_skus_can_be_repeated(shop: Shop) {
             "attribute=color:teal",
         ),
     ] {
-        let page = shop.public(&format!("search?{query}")).await;
+        let page = read_public(&shop, &format!("search?{query}")).await;
         assert_eq!(skus(&page), expected, "{query}");
         assert_eq!(unmatched(&page), named, "{query}");
         assert_eq!(page.get("category"), None, "{query}");
     }
 }
 
-async fn a_cursor_outlives_its_category(shop: Shop) {
+async fn a_cursor_outlives_its_category(world: World) {
+    let shop = lamp_shop(world).await;
     let mut next_pages = Vec::new();
     for route in ROUTES {
         let path = format!("{route}category=desk&limit=1");
-        let first = shop.public(&path).await;
+        let first = read_public(&shop, &path).await;
         let next = format!("{path}&cursor={}", first["next_cursor"].as_str().unwrap());
-        assert_eq!(skus(&shop.public(&next).await), ["a"], "{route}");
+        assert_eq!(skus(&read_public(&shop, &next).await), ["a"], "{route}");
         next_pages.push(next);
     }
-    let rename = shop
-        .world
-        .request(Method::PATCH, "/v1/categories/Desk")
-        .bearer_auth(&shop.key);
+    let rename = shop.request(Method::PATCH, "/v1/categories/Desk");
     rename.json(&json!({"slug": "office"})).fetch().ok().await;
     for path in &next_pages {
-        assert_eq!(skus(&shop.public(path).await), ["a"], "{path}");
+        assert_eq!(skus(&read_public(&shop, path).await), ["a"], "{path}");
     }
-    let take_slug = shop
-        .world
-        .request(Method::PUT, "/v1/categories/Empty")
-        .bearer_auth(&shop.key);
+    let take_slug = shop.request(Method::PUT, "/v1/categories/Empty");
     take_slug
         .json(&json!({"slug": "desk"}))
         .fetch()
         .created()
         .await;
     for path in next_pages {
-        let page = shop.public(&path).await;
+        let page = read_public(&shop, &path).await;
         assert_eq!(
             (skus(&page), &*unmatched(&page)),
             (vec![], "category=desk"),

@@ -1,11 +1,12 @@
 //! Server on a free port with a new database.
 
 use std::net::SocketAddr;
+use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
-use reqwest::{Method, RequestBuilder, Response, StatusCode};
+use reqwest::{RequestBuilder, Response, StatusCode};
 use serde_json::{Value, json};
 use stanchion::config::Config;
 use stanchion::modules::{MIGRATIONS, Modules, Startup};
@@ -24,7 +25,8 @@ use stanchion_stock::Stock;
 use stanchion_store::{Store, StoreConfig};
 use stanchion_storefront::CatalogCache;
 use stanchion_testkit::{
-    Database, GENEROUS_TIMEOUTS, Postgres, SqliteFile, TempDir, eventually, http_builder,
+    ApiClient, Database, DatabaseKind, Fetch as _, Fixture, GENEROUS_TIMEOUTS, Postgres, TempDir,
+    TestDatabase, http_builder, problem,
 };
 use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::{Keys, NewKey};
@@ -41,6 +43,9 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for a request. It is shorter than the server's timeouts, so a test fails if a request wrongly waits for one of them.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(50);
 
+/// Name of the migrated database that the tests copy.
+const TEMPLATE: &str = "http";
+
 /// Path of the rendition of a server with [`Options::rendition_bytes`].
 pub(crate) const RENDITION: &str =
     "/media/r-0000000000000000000000000000000000000000000000000000000000000000.jpg";
@@ -53,7 +58,8 @@ pub(crate) struct Options {
     /// Settings of the other sections, as TOML.
     pub(crate) settings: &'static str,
     pub(crate) timeouts: Timeouts,
-    pub(crate) on_postgres: bool,
+    /// Kind of the new database.
+    pub(crate) kind: DatabaseKind,
     /// Follows the change feed for API keys, as a real server does. Otherwise each request reads its key.
     pub(crate) caches_keys: bool,
     pub(crate) database: Option<fn(&mut StoreConfig)>,
@@ -78,7 +84,7 @@ impl Options {
             cache: config.cache,
             settings: "",
             timeouts,
-            on_postgres: false,
+            kind: DatabaseKind::Sqlite,
             caches_keys: false,
             database: None,
             route_limits: None,
@@ -122,17 +128,10 @@ impl Timeouts {
     }
 }
 
-/// Location of the database, which is deleted on drop.
-enum Home {
-    File(#[expect(dead_code, reason = "kept for its drop")] SqliteFile),
-    Postgres(#[expect(dead_code, reason = "kept for its drop")] Database),
-    Elsewhere,
-}
-
-/// Running server.
+/// Running server. It dereferences to a client without an API key.
 pub(crate) struct World {
     pub(crate) address: SocketAddr,
-    pub(crate) client: reqwest::Client,
+    client: ApiClient,
     pub(crate) store: Store,
     pub(crate) catalog: Catalog,
     pub(crate) products: Products,
@@ -148,8 +147,8 @@ pub(crate) struct World {
     pub(crate) draining: Draining,
     pub(crate) stop: CancellationToken,
     pub(crate) served: Option<JoinHandle<Drained>>,
-    scheme: &'static str,
-    _home: Home,
+    /// The database, unless the test owns it.
+    _database: Option<TestDatabase>,
     _media: TempDir,
 }
 
@@ -159,8 +158,8 @@ impl World {
     }
 
     pub(crate) async fn with(options: Options) -> Self {
-        let (url, home) = database(options.on_postgres).await;
-        Self::at(&url, home, options).await
+        let database = migrated(options.kind).await;
+        Self::at(&database.url(), Some(database), options).await
     }
 
     /// Starts a server with changed settings of HTTP.
@@ -172,12 +171,12 @@ impl World {
 
     /// Starts a server with an existing database.
     pub(crate) async fn over(url: &str, options: Options) -> Self {
-        Self::at(url, Home::Elsewhere, options).await
+        Self::at(url, None, options).await
     }
 
     /// Opens the modules as `stanchion serve` does. Of their background tasks only those of the cache and the search run, so that a test
     /// decides when jobs run and reservations expire.
-    async fn at(url: &str, home: Home, options: Options) -> Self {
+    async fn at(url: &str, database: Option<TestDatabase>, options: Options) -> Self {
         let metrics = recorder();
         let media = media(options.rendition_bytes);
         let store = open_with(options.timeouts.store_config(url), options.database).await;
@@ -204,10 +203,16 @@ impl World {
         modules.storefront.start_cache().await.unwrap();
         modules.storefront.search.start().await;
         let routers = modules.routers(None).unwrap();
+        let scheme = if config.server.tls() { "https" } else { "http" };
+        let client = ApiClient {
+            base: format!("{scheme}://localhost:{}", address.port()),
+            key: String::new(),
+            http: client().build().unwrap(),
+        };
         Self {
             served: Some(tokio::spawn(listener.serve(routers.public, stop.clone()))),
             address,
-            client: client().build().unwrap(),
+            client,
             store,
             products: modules.merchant.products.clone(),
             catalog: modules.shop.catalog().clone(),
@@ -222,8 +227,7 @@ impl World {
             routes: routers.routes,
             draining,
             stop,
-            scheme: if config.server.tls() { "https" } else { "http" },
-            _home: home,
+            _database: database,
             _media: media,
         }
     }
@@ -246,49 +250,12 @@ impl World {
         .to_string()
     }
 
-    pub(crate) fn url(&self, path: &str) -> String {
-        format!("{}://localhost:{}{path}", self.scheme, self.address.port())
-    }
-
-    pub(crate) fn request(&self, method: Method, path: &str) -> RequestBuilder {
-        self.client.request(method, self.url(path))
-    }
-
-    /// Creates a request that changes any version of a resource. Routes that create something refuse `If-Match`.
-    pub(crate) fn overwrite(&self, method: Method, path: &str) -> RequestBuilder {
-        let needs_tag = method == Method::PUT
-            && (path.starts_with("/v1/products/") || path.starts_with("/v1/variants/"));
-        if needs_tag || method == Method::PATCH || method == Method::DELETE {
-            self.request(method, path).header("if-match", "*")
-        } else {
-            self.request(method, path)
-        }
-    }
-
-    pub(crate) fn get(&self, path: &str) -> RequestBuilder {
-        self.request(Method::GET, path)
-    }
-
-    pub(crate) fn get_as(&self, key: &str, path: &str) -> RequestBuilder {
-        self.get(path).bearer_auth(key)
-    }
-
-    pub(crate) fn post_as(&self, key: &str, path: &str) -> RequestBuilder {
-        self.request(Method::POST, path).bearer_auth(key)
-    }
-
-    /// Waits until a GET without a key has this status.
-    pub(crate) async fn wait_for_status(&self, path: &str, status: StatusCode) {
-        let has_status = async || self.get(path).status().await == status;
-        eventually(&format!("{status} for {path}"), SOON, has_status).await;
-    }
-
     /// Reads all pages of a list without a key, and returns their items. `path` must have a query.
     pub(crate) async fn items(&self, path: &str) -> Vec<Value> {
         let mut items = Vec::new();
         let mut next = path.to_owned();
         loop {
-            let page = self.get(&next).fetch().ok().await;
+            let page = self.json(&next).await;
             items.extend_from_slice(page["items"].as_array().unwrap());
             let Some(cursor) = page["next_cursor"].as_str() else {
                 return items;
@@ -299,9 +266,7 @@ impl World {
 
     /// Creates a product with one variant. Returns the response and the `ETag`.
     pub(crate) async fn product(&self, writer: &str, sku: &str, status: &str) -> (Value, String) {
-        let request = self
-            .request(Method::POST, "/v1/products")
-            .bearer_auth(writer);
+        let request = self.post_as(writer, "/v1/products");
         let response = request.json(&product(sku, status)).send().await.unwrap();
         assert_eq!(response.status(), StatusCode::CREATED);
         let tag = response.headers()["etag"].to_str().unwrap().to_owned();
@@ -309,88 +274,29 @@ impl World {
     }
 }
 
-/// Server with further state of a test.
-pub(crate) trait FromWorld {
-    async fn from_world(world: World) -> Self;
-}
-
-impl FromWorld for World {
-    async fn from_world(world: World) -> Self {
-        world
+impl Fixture for World {
+    async fn on(kind: DatabaseKind) -> Self {
+        let options = Options {
+            kind,
+            ..Options::default()
+        };
+        Self::with(options).await
     }
 }
 
-/// Starts a server on SQLite or PostgreSQL.
-pub(crate) async fn on<F: FromWorld>(on_postgres: bool) -> F {
-    let options = Options {
-        on_postgres,
-        ..Options::default()
-    };
-    F::from_world(World::with(options).await).await
-}
+impl Deref for World {
+    type Target = ApiClient;
 
-/// Shortcuts for requests that must get a response.
-pub(crate) trait Fetch {
-    async fn fetch(self) -> Response;
-    async fn status(self) -> StatusCode;
-    async fn read_json(self) -> Value;
-    async fn read_text(self) -> String;
-}
-
-impl Fetch for RequestBuilder {
-    async fn fetch(self) -> Response {
-        self.send().await.unwrap()
-    }
-
-    async fn status(self) -> StatusCode {
-        self.fetch().await.status()
-    }
-
-    async fn read_json(self) -> Value {
-        self.fetch().await.json().await.unwrap()
-    }
-
-    async fn read_text(self) -> String {
-        self.fetch().await.text().await.unwrap()
+    fn deref(&self) -> &ApiClient {
+        &self.client
     }
 }
 
-/// Shortcut for a response that has not arrived yet.
-pub(crate) trait Pending: Future<Output = Response> + Sized {
-    /// Checks the status and returns the body.
-    async fn expect_json(self, expected: StatusCode) -> Value {
-        let response = self.await;
-        let status = response.status();
-        let text = response.text().await.unwrap();
-        assert_eq!(status, expected, "{text}");
-        serde_json::from_str(&text).unwrap()
-    }
-
-    /// Checks that the status is 200, and returns the body.
-    async fn ok(self) -> Value {
-        self.expect_json(StatusCode::OK).await
-    }
-
-    /// Checks that the status is 201, and returns the body.
-    async fn created(self) -> Value {
-        self.expect_json(StatusCode::CREATED).await
-    }
-
-    /// Checks that the response is a problem with this status and type, and returns it.
-    async fn refused(self, status: u16, name: &str) -> Value {
-        let problem = problem(self.await, name).await;
-        assert_eq!(problem["status"], status, "{problem}");
-        problem
-    }
-
-    /// Checks that the response is a validation problem, whose first error has this pointer.
-    async fn invalid_at(self, pointer: &str) {
-        let problem = self.refused(422, "validation").await;
-        assert_eq!(problem["errors"][0]["pointer"], pointer, "{problem}");
+impl Drop for World {
+    fn drop(&mut self) {
+        self.stop.cancel();
     }
 }
-
-impl<F: Future<Output = Response>> Pending for F {}
 
 /// Returns a quota of `tokens` a day, in a time zone where it is about noon, so that no test runs into midnight.
 pub(crate) fn daily_quota(tokens: u64) -> Value {
@@ -426,20 +332,9 @@ pub(crate) fn product_of_page(mut page: Value) -> Value {
     page
 }
 
-/// Returns the field `id` of a resource.
-pub(crate) fn id_of(resource: &Value) -> &str {
-    resource["id"].as_str().unwrap()
-}
-
 /// Returns a header field that the response must have.
 pub(crate) fn header(response: &Response, name: &str) -> String {
     response.headers()[name].to_str().unwrap().to_owned()
-}
-
-impl Drop for World {
-    fn drop(&mut self) {
-        self.stop.cancel();
-    }
 }
 
 /// HTTP client without redirects and proxies.
@@ -456,27 +351,6 @@ pub(crate) fn product(sku: &str, status: &str) -> Value {
         "sku": sku, "name": format!("Lamp {sku}"), "description": "A lamp.", "categories": ["lamps"],
         "regular_price": 4999, "currency": "EUR", "attributes": {"color": "moss"}, "status": status,
     })
-}
-
-/// Checks that the response is a problem of this type, and returns it.
-pub(crate) async fn problem(response: Response, name: &str) -> Value {
-    let status = response.status();
-    let headers = response.headers().clone();
-    let text = response.text().await.unwrap();
-    assert_eq!(
-        headers["content-type"], "application/problem+json",
-        "{status} {text}"
-    );
-    let problem: Value = serde_json::from_str(&text).unwrap();
-    assert_eq!(problem["type"], format!("/problems/{name}"), "{problem}");
-    assert_eq!(problem["status"], status.as_u16(), "{problem}");
-    assert_eq!(
-        problem["instance"],
-        headers["x-request-id"].to_str().unwrap(),
-        "{problem}"
-    );
-    assert_eq!(headers["cache-control"], "no-store");
-    problem
 }
 
 /// Sends the requests in order, and checks that each gets a problem with its status and type.
@@ -534,16 +408,27 @@ async fn registry(store: &Store, clock: Clock, fixed: &[RouteLimit]) -> Registry
     limits
 }
 
-async fn database(on_postgres: bool) -> (String, Home) {
-    if on_postgres {
-        let server = Postgres::shared().await;
-        let migrate = |url: String| async move { drop(open(&url).await) };
-        let database = server.database("http", migrate).await;
-        (database.url().to_owned(), Home::Postgres(database))
-    } else {
-        let file = SqliteFile::temporary();
-        (file.url(), Home::File(file))
-    }
+/// Returns a new database with all tables.
+pub(crate) async fn migrated(kind: DatabaseKind) -> TestDatabase {
+    TestDatabase::copy_of(kind, TEMPLATE, migrate).await
+}
+
+/// Like [`migrated`], for a test that runs its own statements on PostgreSQL.
+pub(crate) async fn migrated_postgres() -> Database {
+    Postgres::shared().await.database(TEMPLATE, migrate).await
+}
+
+/// The store does not get ready, so that each copy creates its own id and secret.
+async fn migrate(url: String) {
+    open_and_migrate(Timeouts::Generous.store_config(&url)).await;
+}
+
+async fn open_and_migrate(config: StoreConfig) -> Store {
+    let store = Store::open(config, Clock::system(), Entropy::system())
+        .await
+        .unwrap();
+    store.migrate(&MIGRATIONS).await.unwrap();
+    store
 }
 
 pub(crate) async fn open(url: &str) -> Store {
@@ -557,10 +442,7 @@ pub(crate) async fn open_with(
     if let Some(change) = change {
         change(&mut config);
     }
-    let store = Store::open(config, Clock::system(), Entropy::system())
-        .await
-        .unwrap();
-    store.migrate(&MIGRATIONS).await.unwrap();
+    let store = open_and_migrate(config).await;
     store.ready().await.unwrap();
     store
 }

@@ -3,13 +3,13 @@
 use axum::Router;
 use axum::routing::get;
 use reqwest::{Response, StatusCode};
-use stanchion_testkit::{Envoy, eventually, free_port};
+use stanchion_testkit::{Envoy, Fetch as _, eventually, free_port};
 use stanchion_web::{Drained, HttpConfig, Listener};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::service::Service;
-use crate::world::{Fetch as _, SOON, client, header};
+use crate::world::{SOON, client, header};
 
 const CONFIGURATION: &str = include_str!("../../../../../docs/examples/envoy/envoy.yaml");
 

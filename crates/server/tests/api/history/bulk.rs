@@ -3,10 +3,12 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_store::StoreError;
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 
-use super::{Shop, undoing};
+use super::undoing;
 use crate::guard;
-use crate::world::{Fetch as _, Pending as _, each, id_of};
+use crate::shop::Shop;
+use crate::world::each;
 
 on_both_databases! {
     a_bulk_change_reaches_each_product_once
@@ -33,7 +35,8 @@ async fn two_batches(shop: &Shop) -> Value {
 async fn a_bulk_change_reaches_each_product_once(shop: Shop) {
     let body = two_batches(&shop).await;
     let start = || {
-        shop.post("/v1/actions", &body)
+        shop.request(Method::POST, "/v1/actions")
+            .json(&body)
             .header("idempotency-key", "1")
             .fetch()
             .expect_json(StatusCode::ACCEPTED)
@@ -44,8 +47,7 @@ async fn a_bulk_change_reaches_each_product_once(shop: Shop) {
         shop.last_action().await["progress"],
         json!({"total": 150, "done": 100, "skipped": 0, "finished": false})
     );
-    shop.post("/v1/actions", &undoing(&action))
-        .fetch()
+    shop.send(Method::POST, "/v1/actions", undoing(&action))
         .refused(409, "action-running")
         .await;
     assert_eq!(start().await, action);
@@ -100,7 +102,7 @@ async fn a_preview_has_one_entry_with_old_and_new_prices_for_each_product(shop: 
         .map(|n| json!({"sku": format!("TEE-{n}"), "options": {"Size": n.to_string()}, "regular_price": 1000 + n}))
         .collect();
     let tee = json!({"name": "Tee", "status": "active", "currency": "EUR", "variants": variants});
-    let tee = shop.post("/v1/products", &tee).fetch().created().await;
+    let tee = shop.create_product(tee).await;
     let fields = json!({"regular_price": 5000, "sale": {"price": 4500}});
     let ids = json!([tee["id"], shop.create("cap", fields).await]);
     let preview = async |operation: Value| {
@@ -242,16 +244,22 @@ async fn invalid_actions_are_rejected(shop: Shop) {
         ),
         (json!({"type": "delete"}), "/product_ids"),
     ] {
-        shop.post("/v1/actions", &json!({"operation": operation}))
-            .fetch()
+        shop.send(Method::POST, "/v1/actions", json!({"operation": operation}))
             .invalid_at(pointer)
             .await;
     }
     let body = json!({"operation": {"type": "end_sale"}, "product_ids": [id]});
     for _ in 0..10 {
-        assert_eq!(shop.post("/v1/actions", &body).status().await, 202);
+        assert_eq!(
+            shop.request(Method::POST, "/v1/actions")
+                .json(&body)
+                .status()
+                .await,
+            202
+        );
     }
-    shop.post("/v1/actions", &body)
+    shop.request(Method::POST, "/v1/actions")
+        .json(&body)
         .fetch()
         .refused(409, "action-running")
         .await;
@@ -269,7 +277,13 @@ async fn a_canceled_change_ends_where_it_is_and_can_be_undone(shop: Shop) {
     };
     let import = shop.last_action().await;
     assert_eq!(cancel(&import).status().await, 404);
-    assert_eq!(shop.post("/v1/actions", &body).status().await, 202);
+    assert_eq!(
+        shop.request(Method::POST, "/v1/actions")
+            .json(&body)
+            .status()
+            .await,
+        202
+    );
     assert!(shop.world.products.continue_actions().await.unwrap());
     let catalog = shop.world.products.shop().catalog();
     let on_another_server = catalog.unfinished_runs().await.unwrap().remove(0);
@@ -286,7 +300,7 @@ async fn a_canceled_change_ends_where_it_is_and_can_be_undone(shop: Shop) {
         action["progress"],
         json!({"total": 150, "done": 100, "skipped": 0, "finished": true, "canceled_by": action["author_name"]})
     );
-    let resume = shop.request(Method::DELETE, "/v1/mitigations/pause");
+    let resume = shop.overwrite(Method::DELETE, "/v1/mitigations/pause");
     assert_eq!(resume.status().await, 200);
 
     let mut tx = shop.world.store.begin().await.unwrap();

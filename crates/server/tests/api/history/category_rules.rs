@@ -2,11 +2,12 @@
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
-use super::Shop;
 use super::prior_prices::{END_SALES, START_SALES, move_sale_date};
-use crate::world::{Fetch as _, FromWorld as _, Pending as _, World, each, problem};
+use crate::shop::Shop;
+use crate::world::each;
 
 on_both_databases! {
     a_sale_category_follows_the_start_and_the_end_of_a_sale
@@ -17,18 +18,19 @@ on_both_databases! {
 const SALE: &str = "/v1/categories/Sale";
 const SALE_DETAILS: &str = "/v1/categories/Sale?details=true";
 
-async fn start() -> Shop {
-    Shop::from_world(World::start().await).await
-}
-
 async fn create_category(shop: &Shop, key: &str, rule: Value) -> Value {
-    let request = shop.request(Method::PUT, &format!("/v1/categories/{key}"));
-    request.json(&json!({"rule": rule})).fetch().created().await
+    shop.send(
+        Method::PUT,
+        &format!("/v1/categories/{key}"),
+        json!({"rule": rule}),
+    )
+    .created()
+    .await
 }
 
 /// Reads the newest state without an API key.
 async fn public(shop: &Shop, path: &str) -> Value {
-    let request = shop.world.get(&format!("/v1/{path}"));
+    let request = shop.visit(&format!("/v1/{path}"));
     request
         .header("cache-control", "no-cache, stale-if-error=0")
         .fetch()
@@ -109,7 +111,7 @@ async fn a_rule_publishes_its_category_and_nothing_else(shop: Shop) {
         &format!("/v1/search?rule={rule}"),
     ] {
         assert_eq!(
-            shop.world.get_as(&reader, path).status().await,
+            shop.get_as(&reader, path).status().await,
             StatusCode::FORBIDDEN
         );
     }
@@ -129,7 +131,7 @@ async fn a_rule_is_kept_replaced_removed_and_undone(shop: Shop) {
     let created = create_category(&shop, "Sale", first.clone()).await;
     assert_eq!(created.get("rule"), None);
     for response in [created, shop.get(SALE_DETAILS).await] {
-        let sent_back = shop.request(Method::PUT, SALE_DETAILS).json(&response);
+        let sent_back = shop.overwrite(Method::PUT, SALE_DETAILS).json(&response);
         assert_eq!(sent_back.fetch().ok().await["rule"], first);
     }
     for next in [json!({"any": ["in_stock=true"]}), Value::Null] {
@@ -139,7 +141,7 @@ async fn a_rule_is_kept_replaced_removed_and_undone(shop: Shop) {
         assert_eq!(stored().await, first);
     }
     assert_eq!(
-        shop.request(Method::DELETE, SALE).status().await,
+        shop.overwrite(Method::DELETE, SALE).status().await,
         StatusCode::NO_CONTENT
     );
     shop.undo(&shop.last_action().await).await;
@@ -148,7 +150,7 @@ async fn a_rule_is_kept_replaced_removed_and_undone(shop: Shop) {
 
 #[tokio::test]
 async fn only_a_search_for_the_category_evaluates_its_rule() {
-    let shop = start().await;
+    let shop = Shop::start().await;
     let matching = shop.create("matching", json!({})).await;
     shop.create("assigned", json!({"categories": ["Home/Light"]}))
         .await;
@@ -176,7 +178,7 @@ async fn only_a_search_for_the_category_evaluates_its_rule() {
 
 #[tokio::test]
 async fn a_preview_names_the_values_that_no_product_has() {
-    let shop = start().await;
+    let shop = Shop::start().await;
     shop.create("both", json!({"attributes": {"tags": ["men", "linen"]}}))
         .await;
     shop.create("one", json!({"attributes": {"tags": ["men"]}}))
@@ -198,7 +200,7 @@ async fn a_preview_names_the_values_that_no_product_has() {
 
 #[tokio::test]
 async fn every_invalid_condition_is_named() {
-    let shop = start().await;
+    let shop = Shop::start().await;
     let long = format!("category={}", "x".repeat(300));
     for (rule, pointers) in [
         (json!({}), json!(["/rule"])),
@@ -220,7 +222,9 @@ async fn every_invalid_condition_is_named() {
             json!(["/rule/all/0", "/rule/all/1", "/rule/all/2"]),
         ),
     ] {
-        let save = shop.request(Method::PUT, SALE).json(&json!({"rule": rule}));
+        let save = shop
+            .overwrite(Method::PUT, SALE)
+            .json(&json!({"rule": rule}));
         let rejected = problem(save.fetch().await, "validation").await;
         assert_eq!(each(&rejected["errors"], "/pointer"), pointers);
         let preview = shop.request(Method::GET, &format!("/v1/search?rule={rule}"));
@@ -230,7 +234,7 @@ async fn every_invalid_condition_is_named() {
 
 #[tokio::test]
 async fn a_rule_of_a_later_release_adds_nothing_and_survives_an_edit() {
-    let shop = start().await;
+    let shop = Shop::start().await;
     shop.create("a", json!({})).await;
     create_category(&shop, "Sale", json!({"all": ["price_min=0"]})).await;
     shop.execute(r#"UPDATE stanchion_catalog.categories SET rule = '{"all":["price_min=0","new=true"]}' WHERE key = 'Sale'"#).await;
@@ -241,7 +245,7 @@ async fn a_rule_of_a_later_release_adds_nothing_and_survives_an_edit() {
 
 #[tokio::test]
 async fn a_range_takes_numbers_and_numeric_texts() {
-    let shop = start().await;
+    let shop = Shop::start().await;
     for (sku, width) in [
         ("text", json!("80")),
         ("number", json!(120.5)),
@@ -278,7 +282,7 @@ async fn a_range_takes_numbers_and_numeric_texts() {
         "on_sale=yes",
         "on_sale=true&on_sale=false",
     ] {
-        let response = shop.world.get(&format!("/v1/search?{query}")).fetch().await;
+        let response = shop.visit(&format!("/v1/search?{query}")).fetch().await;
         problem(response, "bad-request").await;
     }
 }

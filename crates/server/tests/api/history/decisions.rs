@@ -2,9 +2,11 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, on_both_databases};
 
-use super::{Shop, undoing};
-use crate::world::{Fetch as _, Pending as _, each};
+use super::undoing;
+use crate::shop::Shop;
+use crate::world::each;
 
 on_both_databases! {
     an_undo_keeps_a_later_decision_with_the_same_value
@@ -14,25 +16,23 @@ on_both_databases! {
     a_category_that_a_restored_product_has_created_does_not_block_its_restore
 }
 
-impl Shop {
-    /// Edits the product `a`, and returns the action.
-    async fn edit(&self, body: Value) -> Value {
-        self.patch("/v1/products/a", body).await;
-        self.last_action().await
-    }
+/// Edits the product `a`, and returns the action.
+async fn edit_product(shop: &Shop, body: Value) -> Value {
+    shop.patch("/v1/products/a", body).await;
+    shop.last_action().await
+}
 
-    /// Deletes something, and returns the action.
-    pub(super) async fn delete(&self, path: &str) -> Value {
-        assert_eq!(self.request(Method::DELETE, path).status().await, 204);
-        self.last_action().await
-    }
+/// Deletes something, and returns the action.
+pub(super) async fn delete_as_action(shop: &Shop, path: &str) -> Value {
+    assert_eq!(shop.overwrite(Method::DELETE, path).status().await, 204);
+    shop.last_action().await
 }
 
 async fn an_undo_keeps_a_later_decision_with_the_same_value(shop: Shop) {
     shop.create("a", json!({})).await;
-    let hiding = shop.edit(json!({"status": "draft", "name": "Wrong"})).await;
-    let publishing = shop.edit(json!({"status": "active"})).await;
-    let recall = shop.edit(json!({"status": "draft"})).await;
+    let hiding = edit_product(&shop, json!({"status": "draft", "name": "Wrong"})).await;
+    let publishing = edit_product(&shop, json!({"status": "active"})).await;
+    let recall = edit_product(&shop, json!({"status": "draft"})).await;
     let undo = shop.undo(&hiding).await;
     assert_eq!(each(&undo["skips"], "/field"), json!(["status"]));
     let page = shop.get("/v1/products/a").await;
@@ -69,7 +69,7 @@ async fn a_wrong_category_is_undone_after_another_was_added(shop: Shop) {
 
     let addition = change("add_category", "new").await;
     let replacement = change("set_main_category", "tents").await;
-    shop.edit(json!({"categories": ["tarps"]})).await;
+    edit_product(&shop, json!({"categories": ["tarps"]})).await;
     change("add_category", "new").await;
     for action in [addition, replacement] {
         let undo = shop.undo(&action).await;
@@ -82,14 +82,12 @@ async fn an_undo_warns_of_a_sale_that_is_newer_than_the_price(shop: Shop) {
     shop.create("a", json!({"regular_price": 6000, "sale": {"price": 4500}}))
         .await;
     for wrong_price in [5000, 60_000] {
-        let mistake = shop.edit(json!({"regular_price": wrong_price})).await;
+        let mistake = edit_product(&shop, json!({"regular_price": wrong_price})).await;
         assert_eq!(
             shop.preview(&undoing(&mistake)).await["warnings"],
             json!([])
         );
-        let sale = shop
-            .edit(json!({"sale": {"price": wrong_price / 5 * 4}}))
-            .await;
+        let sale = edit_product(&shop, json!({"sale": {"price": wrong_price / 5 * 4}})).await;
         let preview = shop.preview(&undoing(&mistake)).await;
         assert_eq!(each(&preview["warnings"], "/kind"), json!(["kept_sale"]));
         shop.undo(&sale).await;
@@ -106,15 +104,15 @@ async fn a_bundle_is_not_restored_with_another_product_as_its_component(shop: Sh
     shop.create("other", json!({})).await;
     shop.create("kit", json!({"components": [{"sku": "a", "quantity": 2}]}))
         .await;
-    let deletion = shop.delete("/v1/products/kit").await;
-    shop.edit(json!({"sku": "b"})).await;
+    let deletion = delete_as_action(&shop, "/v1/products/kit").await;
+    edit_product(&shop, json!({"sku": "b"})).await;
     shop.patch("/v1/products/other", json!({"sku": "a"})).await;
     let restore = shop.undo(&deletion).await;
     assert_eq!(each(&restore["skips"], "/reason"), json!(["sku_taken"]));
     assert_eq!(shop.variants("/sku").await, json!(["a", "b"]));
 
     shop.patch("/v1/products/other", json!({"sku": "c"})).await;
-    shop.edit(json!({"sku": "a"})).await;
+    edit_product(&shop, json!({"sku": "a"})).await;
     assert_eq!(shop.undo(&deletion).await["skips"], json!([]));
     assert_eq!(shop.variants("/sku").await, json!(["a", "c", "kit"]));
 }
@@ -127,11 +125,11 @@ async fn a_category_that_a_restored_product_has_created_does_not_block_its_resto
         json!({"name": "Camping", "slug": "camping", "position": 3}),
     )
     .await;
-    let product = shop.delete("/v1/products/a").await;
-    let category = shop.delete(path).await;
+    let product = delete_as_action(&shop, "/v1/products/a").await;
+    let category = delete_as_action(&shop, path).await;
     shop.undo(&product).await;
     assert_eq!(shop.undo(&category).await["skips"], json!([]));
-    let restored = shop.request(Method::GET, path).fetch().ok().await;
+    let restored = shop.get(path).await;
     assert_eq!(restored["name"], "Camping");
     assert_eq!(restored["slug"], "camping");
     assert_eq!(restored["position"], 3);

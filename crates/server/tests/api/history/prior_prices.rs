@@ -5,10 +5,10 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_store::query::Query;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, on_both_databases};
 
-use super::Shop;
-use crate::world::{Fetch as _, Pending as _, SOON, each, header};
+use crate::shop::Shop;
+use crate::world::{SOON, each, header};
 
 on_both_databases! {
     a_sale_shows_the_lowest_prior_price_if_it_is_known
@@ -40,7 +40,7 @@ async fn a_sale_shows_the_lowest_prior_price_if_it_is_known(shop: Shop) {
         .await;
     let prior_prices = async || {
         let path = "/v1/availability?details=true&sku=a&sku=new&sku=draft&sku=disabled";
-        let offers = shop.world.get(path).fetch().ok().await;
+        let offers = shop.json(path).await;
         each(&offers["items"], "/lowest_prior_price/amount")
     };
     assert_eq!(prior_prices().await, json!([null, null]));
@@ -76,14 +76,14 @@ async fn pages_lists_and_searches_follow_the_start_and_the_end_of_a_sale(shop: S
     let sale = json!({"price": 12_000, "starts_at": "2100-01-01T00:00:00Z", "ends_at": "2150-01-01T00:00:00Z"});
     shop.patch(PAGE, json!({"sale": sale})).await;
     assert_shown(&shop, &Value::Null).await;
-    let old_tag = header(&shop.world.get(PAGE).fetch().await, "etag");
+    let old_tag = header(&shop.visit(PAGE).fetch().await, "etag");
 
     move_sale_date(&shop, START_SALES).await;
     assert_shown(&shop, &json!({"amount": 10_000, "decimal": "100.00"})).await;
-    let revalidate = shop.world.get(PAGE).header("if-none-match", old_tag);
+    let revalidate = shop.visit(PAGE).header("if-none-match", old_tag);
     let page = revalidate.fetch().ok().await;
     let saved = shop
-        .request(Method::PUT, PAGE)
+        .overwrite(Method::PUT, PAGE)
         .json(&page)
         .fetch()
         .ok()
@@ -164,7 +164,7 @@ async fn assert_shown(shop: &Shop, expected: &Value) {
         ("/v1/search?sku=a", "/items/0", "/variant"),
     ] {
         let read = async || {
-            let body = shop.world.get(path).read_json().await;
+            let body = shop.visit(path).read_json().await;
             body.pointer(product).cloned().unwrap_or_default()
         };
         let is_present = async || read().await["version"] == stored["version"];

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use super::Shop;
 use crate::product_saves::PHOTO;
-use crate::world::{Fetch as _, Pending as _, each, id_of, product};
+use crate::shop::Shop;
+use crate::world::{each, product};
 
 on_both_databases! {
     each_write_is_recorded_with_its_author_and_its_values
@@ -40,12 +41,11 @@ async fn each_write_is_recorded_with_its_author_and_its_values(shop: Shop) {
         .await;
     }
     shop.patch("/v1/products/a", json!({"slug": null})).await;
-    shop.post("/v1/stock/a/adjustments", &json!({"delta": 1}))
-        .fetch()
+    shop.send(Method::POST, "/v1/stock/a/adjustments", json!({"delta": 1}))
         .ok()
         .await;
     let path = format!("/v1/products/{}", id.as_str().unwrap());
-    assert_eq!(shop.request(Method::DELETE, &path).status().await, 204);
+    assert_eq!(shop.overwrite(Method::DELETE, &path).status().await, 204);
 
     let page = shop.get(&format!("{path}/history?limit=3")).await;
     let items = &page["items"];
@@ -86,8 +86,7 @@ async fn each_write_is_recorded_with_its_author_and_its_values(shop: Shop) {
     );
     let reader = shop.world.key(&[Scope::CatalogRead]).await;
     assert_eq!(
-        shop.world
-            .get_as(&reader, &format!("{path}/history"))
+        shop.get_as(&reader, &format!("{path}/history"))
             .status()
             .await,
         403
@@ -96,7 +95,7 @@ async fn each_write_is_recorded_with_its_author_and_its_values(shop: Shop) {
 
 async fn the_requests_of_one_save_are_one_action(shop: Shop) {
     let save =
-        |method: Method, path: &str| shop.request(method, path).header("action-key", "save-1");
+        |method: Method, path: &str| shop.overwrite(method, path).header("action-key", "save-1");
     let create = save(Method::POST, "/v1/products").json(&product("a", "active"));
     let path = format!("/v1/products/{}", id_of(&create.fetch().created().await));
     shop.create("b", json!({})).await;
@@ -123,7 +122,7 @@ async fn the_requests_of_one_save_are_one_action(shop: Shop) {
     assert_eq!(shop.variants("/cost").await, json!([1]));
 
     let invalid = shop
-        .request(Method::PATCH, "/v1/products/b")
+        .overwrite(Method::PATCH, "/v1/products/b")
         .header("action-key", "a b");
     assert_eq!(invalid.json(&cost).status().await, 400);
 }
@@ -146,7 +145,13 @@ async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {
     let path = format!("/v1/actions/{}/skipped", id_of(&restore));
     assert_eq!(shop.get(&path).await["items"][0]["reason"], "refused");
 
-    assert_eq!(shop.post("/v1/actions", &delete).status().await, 202);
+    assert_eq!(
+        shop.request(Method::POST, "/v1/actions")
+            .json(&delete)
+            .status()
+            .await,
+        202
+    );
     shop.execute("UPDATE stanchion_catalog.runs SET task = replace(task, 'unchanged_since', 'only_in_market')")
         .await;
     shop.finish().await;
@@ -159,9 +164,7 @@ async fn every_route_that_changes_the_catalog_is_recorded(shop: Shop) {
     let variant = shop.get("/v1/products/a").await["variants"][0].clone();
     let new_variant = json!({"variants": [{"sku": "a2", "regular_price": 1}]});
     let raise = json!({"operation": {"type": "add_to_price", "amount": 1}, "product_ids": [id]});
-    shop.request(Method::PUT, "/v1/locales/fr")
-        .json(&json!({}))
-        .fetch()
+    shop.send(Method::PUT, "/v1/locales/fr", json!({}))
         .created()
         .await;
     let mut row = shop.get("/v1/translations?locale=fr").await["items"][0].clone();
@@ -193,7 +196,7 @@ async fn every_route_that_changes_the_catalog_is_recorded(shop: Shop) {
             .replace("images/{id}", &format!("images/{image}"))
             .replace("{id}", id_of(&variant));
         let before = shop.last_action().await;
-        let mut request = shop.request(method.parse().expect("a method"), &path);
+        let mut request = shop.overwrite(method.parse().expect("a method"), &path);
         if path.ends_with("/images") {
             request = request.header("content-type", "image/jpeg").body(PHOTO);
         } else if path.ends_with("/import") {

@@ -3,10 +3,13 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_kernel::Timestamp;
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use super::{Shop, undoing};
-use crate::world::{Fetch as _, Pending as _, each, id_of};
+use super::decisions::delete_as_action;
+use super::undoing;
+use crate::shop::Shop;
+use crate::world::each;
 
 on_both_databases! {
     the_products_of_a_wrong_file_leave_the_shop
@@ -29,78 +32,82 @@ fn with_stock(action: &Value) -> Value {
     body
 }
 
-impl Shop {
-    /// Imports a file that may set quantities, and returns its action.
-    async fn import_stock(&self, file: &str) -> Value {
-        let path = "/v1/catalog/import?currency=EUR&set_stock=true";
-        let request = self.request(Method::POST, path).body(file.to_owned());
-        let report = request.read_text().await;
-        assert!(report.contains(r#""failed":0"#), "{report}");
-        self.last_action().await
-    }
+/// Imports a file that may set quantities, and returns its action.
+async fn import_stock(shop: &Shop, file: &str) -> Value {
+    let path = "/v1/catalog/import?currency=EUR&set_stock=true";
+    let request = shop.request(Method::POST, path).body(file.to_owned());
+    let report = request.read_text().await;
+    assert!(report.contains(r#""failed":0"#), "{report}");
+    shop.last_action().await
+}
 
-    async fn on_hand(&self, sku: &str) -> Value {
-        self.get(&format!("/v1/stock/{sku}")).await["on_hand"].clone()
-    }
+async fn units_on_hand(shop: &Shop, sku: &str) -> Value {
+    shop.get(&format!("/v1/stock/{sku}")).await["on_hand"].clone()
+}
 
-    /// Reserves units, and returns the path of the cart.
-    async fn hold(&self, sku: &str, quantity: i64) -> String {
-        let lines = json!({"lines": [{"sku": sku, "quantity": quantity}]});
-        let cart = self
-            .post("/v1/reservations", &lines)
-            .fetch()
-            .created()
-            .await;
-        format!("/v1/reservations/{}", id_of(&cart))
-    }
+/// Reserves units, and returns the path of the cart.
+async fn reserve(shop: &Shop, sku: &str, quantity: i64) -> String {
+    let lines = json!({"lines": [{"sku": sku, "quantity": quantity}]});
+    let cart = shop
+        .request(Method::POST, "/v1/reservations")
+        .json(&lines)
+        .fetch()
+        .created()
+        .await;
+    format!("/v1/reservations/{}", id_of(&cart))
+}
 
-    /// Confirms, ships or releases a reservation.
-    async fn step(&self, reservation: &str, step: &str) {
-        let path = format!("{reservation}/{step}");
-        let request = self
-            .post(&path, &json!({}))
-            .header("idempotency-key", &path);
-        request.fetch().ok().await;
-    }
+/// Confirms, ships or releases a reservation.
+async fn settle(shop: &Shop, reservation: &str, step: &str) {
+    let path = format!("{reservation}/{step}");
+    let request = shop
+        .request(Method::POST, &path)
+        .json(&json!({}))
+        .header("idempotency-key", &path);
+    request.fetch().ok().await;
+}
 
-    async fn ship(&self, sku: &str, quantity: i64) {
-        let order = self.hold(sku, quantity).await;
-        self.step(&order, "confirm").await;
-        self.step(&order, "fulfill").await;
-    }
+async fn ship(shop: &Shop, sku: &str, quantity: i64) {
+    let order = reserve(shop, sku, quantity).await;
+    settle(shop, &order, "confirm").await;
+    settle(shop, &order, "fulfill").await;
+}
 
-    async fn count(&self, count: Value) {
-        let request = self
-            .request(Method::POST, "/v1/stock-counts")
-            .header("content-type", "application/x-ndjson");
-        let report = request.body(count.to_string()).read_text().await;
-        assert!(report.starts_with(r#"{"summary""#), "{report}");
-    }
+async fn send_count(shop: &Shop, count: Value) {
+    let request = shop
+        .request(Method::POST, "/v1/stock-counts")
+        .header("content-type", "application/x-ndjson");
+    let report = request.body(count.to_string()).read_text().await;
+    assert!(report.starts_with(r#"{"summary""#), "{report}");
+}
 
-    async fn adjust(&self, sku: &str, body: Value) {
-        let path = format!("/v1/stock/{sku}/adjustments");
-        self.post(&path, &body).fetch().ok().await;
-    }
+async fn adjust(shop: &Shop, sku: &str, body: Value) {
+    let path = format!("/v1/stock/{sku}/adjustments");
+    shop.request(Method::POST, &path)
+        .json(&body)
+        .fetch()
+        .ok()
+        .await;
+}
 
-    async fn stock_time(&self) -> Timestamp {
-        self.world.products.shop().stock().now().await.unwrap()
-    }
+async fn stock_time(shop: &Shop) -> Timestamp {
+    shop.world.products.shop().stock().now().await.unwrap()
+}
 
-    async fn assert_audited(&self) {
-        let stock = self.world.products.shop().stock();
-        assert_eq!(stock.audit(9).await.unwrap(), []);
-    }
+async fn assert_audited(shop: &Shop) {
+    let stock = shop.world.products.shop().stock();
+    assert_eq!(stock.audit(9).await.unwrap(), []);
 }
 
 async fn the_products_of_a_wrong_file_leave_the_shop(shop: Shop) {
     let rows = ["carted", "ordered", "shipped", "untouched"]
         .map(|sku| format!("{sku},{sku},1.00,active,9"));
     let file = format!("sku,name,price,status,quantity\n{}", rows.join("\n"));
-    let import = shop.import_stock(&file).await;
+    let import = import_stock(&shop, &file).await;
     assert_eq!(import["change_count"], 4);
-    let cart = shop.hold("carted", 1).await;
-    shop.step(&shop.hold("ordered", 1).await, "confirm").await;
-    shop.ship("shipped", 1).await;
+    let cart = reserve(&shop, "carted", 1).await;
+    settle(&shop, &reserve(&shop, "ordered", 1).await, "confirm").await;
+    ship(&shop, "shipped", 1).await;
 
     let preview = shop.preview(&with_stock(&import)).await;
     let undo = shop.run(with_stock(&import)).await;
@@ -108,43 +115,42 @@ async fn the_products_of_a_wrong_file_leave_the_shop(shop: Shop) {
     assert_eq!(each(&undo["skips"], "/name"), json!(["carted", "ordered"]));
     assert_eq!(shop.variants("/sku").await, json!(["carted", "ordered"]));
     for sku in ["carted", "ordered"] {
-        assert_eq!(shop.on_hand(sku).await, 0);
+        assert_eq!(units_on_hand(&shop, sku).await, 0);
         assert_eq!(
-            shop.world
-                .get(&format!("/v1/products/{sku}"))
-                .status()
-                .await,
+            shop.visit(&format!("/v1/products/{sku}")).status().await,
             404
         );
     }
-    let payment = shop.post(&format!("{cart}/confirm"), &json!({}));
+    let payment = shop
+        .request(Method::POST, &format!("{cart}/confirm"))
+        .json(&json!({}));
     assert_eq!(payment.status().await, 409);
 
-    shop.step(&cart, "release").await;
+    settle(&shop, &cart, "release").await;
     shop.run(with_stock(&import)).await;
     assert_eq!(shop.variants("/sku").await, json!(["ordered"]));
 
     shop.run(with_stock(&undo)).await;
-    assert_eq!(shop.on_hand("untouched").await, 9);
-    assert_eq!(shop.on_hand("shipped").await, 8);
-    shop.assert_audited().await;
+    assert_eq!(units_on_hand(&shop, "untouched").await, 9);
+    assert_eq!(units_on_hand(&shop, "shipped").await, 8);
+    assert_audited(&shop).await;
 }
 
 async fn an_undo_subtracts_the_difference_and_sold_units_stay_sold(shop: Shop) {
     for sku in ["a", "b", "c"] {
         shop.create(sku, json!({"stock": {"on_hand": 10}})).await;
     }
-    let import = shop.import_stock("sku,quantity\na,100\nb,4\nc,100").await;
+    let import = import_stock(&shop, "sku,quantity\na,100\nb,4\nc,100").await;
     assert_eq!(import["kind"], "import");
     assert_eq!(import["change_count"], 3);
     assert_eq!(import["changes_stock"], true);
     assert_eq!(import["example"]["name"], "Lamp a");
     for (sku, quantity) in [("a", 3), ("b", 3), ("c", 30)] {
-        shop.ship(sku, quantity).await;
+        ship(&shop, sku, quantity).await;
     }
     let without_stock = shop.undo(&import).await;
     assert_eq!(without_stock["progress"]["skipped"], 3);
-    assert_eq!(shop.on_hand("a").await, 97);
+    assert_eq!(units_on_hand(&shop, "a").await, 97);
 
     let preview = shop.preview(&with_stock(&import)).await;
     assert_eq!(preview["changed"], 3);
@@ -162,9 +168,9 @@ async fn an_undo_subtracts_the_difference_and_sold_units_stay_sold(shop: Shop) {
         json!([{"field": "on_hand.default", "sku": "a", "before": 97, "after": 7}])
     );
     for (sku, on_hand) in [("a", 7), ("b", 7), ("c", 0)] {
-        assert_eq!(shop.on_hand(sku).await, on_hand, "{sku}");
+        assert_eq!(units_on_hand(&shop, sku).await, on_hand, "{sku}");
     }
-    shop.assert_audited().await;
+    assert_audited(&shop).await;
 }
 
 async fn an_undo_moves_the_stock_once(shop: Shop) {
@@ -178,19 +184,22 @@ async fn an_undo_moves_the_stock_once(shop: Shop) {
     // Two people undo it, and two servers work on both of their actions.
     for _ in 0..2 {
         assert_eq!(
-            shop.post("/v1/actions", &with_stock(&save)).status().await,
+            shop.request(Method::POST, "/v1/actions")
+                .json(&with_stock(&save))
+                .status()
+                .await,
             202
         );
     }
     tokio::join!(shop.finish(), shop.finish());
     shop.finish().await;
-    assert_eq!(shop.on_hand("a").await, 10);
+    assert_eq!(units_on_hand(&shop, "a").await, 10);
 
     // Even a run that has lost its position finds the change undone.
     shop.execute("UPDATE stanchion_catalog.runs SET phase = 'first_pass'")
         .await;
     shop.finish().await;
-    assert_eq!(shop.on_hand("a").await, 10);
+    assert_eq!(units_on_hand(&shop, "a").await, 10);
 
     let actions = shop.get("/v1/actions").await;
     let mut actions = actions["items"].as_array().unwrap().iter();
@@ -198,81 +207,93 @@ async fn an_undo_moves_the_stock_once(shop: Shop) {
         .find(|action| action["changes_stock"] == true)
         .unwrap();
     let redo = shop.run(with_stock(undo)).await;
-    assert_eq!(shop.on_hand("a").await, 4);
+    assert_eq!(units_on_hand(&shop, "a").await, 4);
     let again = shop.run(with_stock(&save)).await;
     assert_eq!(each(&again["skips"], "/field"), json!(["stock"]));
     shop.run(with_stock(&redo)).await;
-    assert_eq!(shop.on_hand("a").await, 10);
+    assert_eq!(units_on_hand(&shop, "a").await, 10);
 
     // A difference that found an empty shelf is used up too, and must not take a later delivery.
-    let import = shop.import_stock("sku,quantity\na,15").await;
-    shop.ship("a", 15).await;
+    let import = import_stock(&shop, "sku,quantity\na,15").await;
+    ship(&shop, "a", 15).await;
     shop.run(with_stock(&import)).await;
-    shop.adjust("a", json!({"delta": 8})).await;
+    adjust(&shop, "a", json!({"delta": 8})).await;
     shop.run(with_stock(&import)).await;
-    assert_eq!(shop.on_hand("a").await, 8);
+    assert_eq!(units_on_hand(&shop, "a").await, 8);
 }
 
 async fn a_late_count_does_not_apply_an_undo_again(shop: Shop) {
     shop.create("a", json!({"stock": {"on_hand": 10}})).await;
-    let import = shop.import_stock("sku,quantity\na,4").await;
-    let counted_at = shop.stock_time().await;
+    let import = import_stock(&shop, "sku,quantity\na,4").await;
+    let counted_at = stock_time(&shop).await;
     shop.run(with_stock(&import)).await;
-    shop.ship("a", 1).await;
-    shop.count(json!({"sku": "a", "on_hand": 12, "counted_at": counted_at}))
-        .await;
-    assert_eq!(shop.on_hand("a").await, 11);
+    ship(&shop, "a", 1).await;
+    send_count(
+        &shop,
+        json!({"sku": "a", "on_hand": 12, "counted_at": counted_at}),
+    )
+    .await;
+    assert_eq!(units_on_hand(&shop, "a").await, 11);
 }
 
 async fn an_undone_count_no_longer_hides_late_reports(shop: Shop) {
-    let before_first_count = shop.stock_time().await;
+    let before_first_count = stock_time(&shop).await;
     for sku in ["counted", "shipped"] {
         shop.create(sku, json!({"stock": {"on_hand": 10}})).await;
     }
     shop.create("uncounted", json!({})).await;
-    shop.adjust("uncounted", json!({"delta": 10})).await;
-    let order = shop.hold("shipped", 3).await;
-    shop.step(&order, "confirm").await;
-    let before_import = shop.stock_time().await;
+    adjust(&shop, "uncounted", json!({"delta": 10})).await;
+    let order = reserve(&shop, "shipped", 3).await;
+    settle(&shop, &order, "confirm").await;
+    let before_import = stock_time(&shop).await;
     let file = "sku,quantity\ncounted,100\nshipped,100\nuncounted,100";
-    let import = shop.import_stock(file).await;
+    let import = import_stock(&shop, file).await;
     shop.run(with_stock(&import)).await;
 
     let shipment = json!({"occurred_at": before_import});
-    let request = shop.post(&format!("{order}/fulfill"), &shipment);
+    let request = shop
+        .request(Method::POST, &format!("{order}/fulfill"))
+        .json(&shipment);
     let request = request.header("idempotency-key", "late");
     request.fetch().ok().await;
-    assert_eq!(shop.on_hand("shipped").await, 7);
+    assert_eq!(units_on_hand(&shop, "shipped").await, 7);
 
-    shop.count(json!({"sku": "counted", "on_hand": 8, "counted_at": before_import}))
-        .await;
-    assert_eq!(shop.on_hand("counted").await, 8);
+    send_count(
+        &shop,
+        json!({"sku": "counted", "on_hand": 8, "counted_at": before_import}),
+    )
+    .await;
+    assert_eq!(units_on_hand(&shop, "counted").await, 8);
 
     // Only the first count, which is in force again, has seen this loss.
     for (sku, on_hand) in [("shipped", 7), ("uncounted", 9)] {
-        shop.adjust(sku, json!({"delta": -1, "occurred_at": before_first_count}))
-            .await;
-        assert_eq!(shop.on_hand(sku).await, on_hand, "{sku}");
+        adjust(
+            &shop,
+            sku,
+            json!({"delta": -1, "occurred_at": before_first_count}),
+        )
+        .await;
+        assert_eq!(units_on_hand(&shop, sku).await, on_hand, "{sku}");
     }
-    shop.assert_audited().await;
+    assert_audited(&shop).await;
 }
 
 async fn a_count_time_returns_with_its_units(shop: Shop) {
     shop.create("redone", json!({"stock": {"on_hand": 10}}))
         .await;
-    let delivery = json!({"delta": 5, "occurred_at": shop.stock_time().await});
-    let import = shop.import_stock("sku,quantity\nredone,15").await;
+    let delivery = json!({"delta": 5, "occurred_at": stock_time(&shop).await});
+    let import = import_stock(&shop, "sku,quantity\nredone,15").await;
     let undo = shop.run(with_stock(&import)).await;
     shop.run(with_stock(&undo)).await;
 
     shop.create("restored", json!({"stock": {"on_hand": 15}}))
         .await;
-    let deletion = shop.delete("/v1/products/restored").await;
+    let deletion = delete_as_action(&shop, "/v1/products/restored").await;
     shop.run(with_stock(&deletion)).await;
 
     for sku in ["redone", "restored"] {
-        shop.adjust(sku, delivery.clone()).await;
-        assert_eq!(shop.on_hand(sku).await, 15, "{sku}");
+        adjust(&shop, sku, delivery.clone()).await;
+        assert_eq!(units_on_hand(&shop, sku).await, 15, "{sku}");
     }
 }
 
@@ -280,29 +301,31 @@ async fn an_undo_that_stops_at_zero_remembers_the_rest(shop: Shop) {
     for sku in ["counted", "earlier", "later", "unshipped"] {
         shop.create(sku, json!({"stock": {"on_hand": 10}})).await;
     }
-    let before_import = shop.stock_time().await;
+    let before_import = stock_time(&shop).await;
     let file = "sku,quantity\ncounted,15\nearlier,15\nlater,15\nunshipped,15";
-    let import = shop.import_stock(file).await;
-    let after_import = shop.stock_time().await;
+    let import = import_stock(&shop, file).await;
+    let after_import = stock_time(&shop).await;
     for sku in ["counted", "earlier", "later"] {
-        shop.ship(sku, 15).await;
+        ship(&shop, sku, 15).await;
     }
-    let order = shop.hold("unshipped", 15).await;
-    shop.step(&order, "fulfill").await;
+    let order = reserve(&shop, "unshipped", 15).await;
+    settle(&shop, &order, "fulfill").await;
     shop.run(with_stock(&import)).await;
 
     // Five of the seven units in these deliveries have already shipped.
     for (sku, time) in [("earlier", before_import), ("later", after_import)] {
-        shop.adjust(sku, json!({"delta": 7, "occurred_at": time}))
-            .await;
-        assert_eq!(shop.on_hand(sku).await, 2, "{sku}");
+        adjust(&shop, sku, json!({"delta": 7, "occurred_at": time})).await;
+        assert_eq!(units_on_hand(&shop, sku).await, 2, "{sku}");
     }
-    shop.step(&order, "unfulfill").await;
-    assert_eq!(shop.on_hand("unshipped").await, 10);
-    shop.count(json!({"sku": "counted", "on_hand": 18, "counted_at": after_import}))
-        .await;
-    assert_eq!(shop.on_hand("counted").await, 3);
-    shop.assert_audited().await;
+    settle(&shop, &order, "unfulfill").await;
+    assert_eq!(units_on_hand(&shop, "unshipped").await, 10);
+    send_count(
+        &shop,
+        json!({"sku": "counted", "on_hand": 18, "counted_at": after_import}),
+    )
+    .await;
+    assert_eq!(units_on_hand(&shop, "counted").await, 3);
+    assert_audited(&shop).await;
 }
 
 async fn an_undo_keeps_the_stock_that_it_cannot_be_sure_of(shop: Shop) {
@@ -310,27 +333,33 @@ async fn an_undo_keeps_the_stock_that_it_cannot_be_sure_of(shop: Shop) {
     for sku in skus {
         shop.create(sku, json!({"stock": {"on_hand": 10}})).await;
     }
-    let earlier = shop.stock_time().await;
+    let earlier = stock_time(&shop).await;
     let file = "sku,quantity\nbackdated,4\ncounted,4\nmoved,20\nrenamed,4\nstopped,4";
-    let import = shop.import_stock(file).await;
-    shop.adjust("backdated", json!({"delta": -6, "occurred_at": earlier}))
-        .await;
-    shop.count(json!({"sku": "counted", "on_hand": 4})).await;
-    let location = shop.request(Method::PUT, "/v1/locations/berlin");
-    location
-        .json(&json!({"name": "Berlin"}))
-        .fetch()
-        .created()
-        .await;
+    let import = import_stock(&shop, file).await;
+    adjust(
+        &shop,
+        "backdated",
+        json!({"delta": -6, "occurred_at": earlier}),
+    )
+    .await;
+    send_count(&shop, json!({"sku": "counted", "on_hand": 4})).await;
+    shop.send(
+        Method::PUT,
+        "/v1/locations/berlin",
+        json!({"name": "Berlin"}),
+    )
+    .created()
+    .await;
     let transfer = json!({"from": "default", "to": "berlin", "quantity": 15});
-    shop.post("/v1/stock/moved/transfers", &transfer)
+    shop.request(Method::POST, "/v1/stock/moved/transfers")
+        .json(&transfer)
         .fetch()
         .ok()
         .await;
     shop.patch("/v1/products/renamed", json!({"sku": "other"}))
         .await;
     shop.create("new", json!({"sku": "renamed"})).await;
-    shop.adjust("stopped", json!({"delta": -10})).await;
+    adjust(&shop, "stopped", json!({"delta": -10})).await;
 
     let undo = shop.run(with_stock(&import)).await;
     assert_eq!(each(&undo["skips"], "/sku"), json!(skus));
@@ -353,10 +382,10 @@ async fn a_restored_product_gets_its_stock_back_unless_another_has_had_it(shop: 
     shop.create("counted", json!({"stock": {"on_hand": 0}}))
         .await;
     shop.create("received", json!({})).await;
-    shop.adjust("received", json!({"delta": 5})).await;
-    shop.ship("received", 5).await;
-    shop.delete("/v1/products/counted").await;
-    shop.delete("/v1/products/received").await;
+    adjust(&shop, "received", json!({"delta": 5})).await;
+    ship(&shop, "received", 5).await;
+    delete_as_action(&shop, "/v1/products/counted").await;
+    delete_as_action(&shop, "/v1/products/received").await;
 
     let restore = shop.run(with_stock(&deletion)).await;
     assert_eq!(
@@ -367,8 +396,8 @@ async fn a_restored_product_gets_its_stock_back_unless_another_has_had_it(shop: 
         shop.variants("/sku").await,
         json!(["a", "counted", "received"])
     );
-    assert_eq!(shop.on_hand("counted").await, 0);
-    assert_eq!(shop.on_hand("received").await, 0);
+    assert_eq!(units_on_hand(&shop, "counted").await, 0);
+    assert_eq!(units_on_hand(&shop, "received").await, 0);
     let stock = shop.get("/v1/stock/a").await;
     assert_eq!(stock["on_hand"], 5);
     assert_eq!(stock["backorder_limit"], 7);
@@ -377,13 +406,13 @@ async fn a_restored_product_gets_its_stock_back_unless_another_has_had_it(shop: 
 
     // The stock can also follow a restore that has left it out.
     shop.create("b", json!({"stock": {"on_hand": 3}})).await;
-    let deletion = shop.delete("/v1/products/b").await;
+    let deletion = delete_as_action(&shop, "/v1/products/b").await;
     shop.undo(&deletion).await;
     for _ in 0..2 {
         shop.run(with_stock(&deletion)).await;
-        assert_eq!(shop.on_hand("b").await, 3);
+        assert_eq!(units_on_hand(&shop, "b").await, 3);
     }
-    shop.assert_audited().await;
+    assert_audited(&shop).await;
 }
 
 async fn an_undo_restores_backorder_limits_but_opens_no_used_allotment(shop: Shop) {
@@ -393,7 +422,7 @@ async fn an_undo_restores_backorder_limits_but_opens_no_used_allotment(shop: Sho
         )
     };
     shop.import(&file("deny")).await;
-    let import = shop.import_stock(&file("continue")).await;
+    let import = import_stock(&shop, &file("continue")).await;
     assert_ne!(shop.get("/v1/stock/mug").await["backorder_limit"], 0);
     assert_eq!(shop.run(with_stock(&import)).await["skips"], json!([]));
     assert_eq!(shop.get("/v1/stock/mug").await["backorder_limit"], 0);
@@ -403,10 +432,8 @@ async fn an_undo_restores_backorder_limits_but_opens_no_used_allotment(shop: Sho
         let allotment = json!({"backorder_limit": 20, "preorder": true});
         shop.patch(&format!("/v1/stock/{sku}"), allotment).await;
     }
-    let import = shop
-        .import_stock("sku,quantity\nawaited,50\ndelivered,50")
-        .await;
-    shop.adjust("delivered", json!({"delta": 20})).await;
+    let import = import_stock(&shop, "sku,quantity\nawaited,50\ndelivered,50").await;
+    adjust(&shop, "delivered", json!({"delta": 20})).await;
     let undo = shop.run(with_stock(&import)).await;
     assert_eq!(each(&undo["skips"], "/field"), json!(["backorder_limit"]));
     for (sku, on_hand, limit) in [("awaited", 0, 20), ("delivered", 20, 0)] {
@@ -414,7 +441,7 @@ async fn an_undo_restores_backorder_limits_but_opens_no_used_allotment(shop: Sho
         assert_eq!(stock["on_hand"], on_hand, "{sku}");
         assert_eq!(stock["backorder_limit"], limit, "{sku}");
     }
-    shop.assert_audited().await;
+    assert_audited(&shop).await;
 }
 
 async fn an_added_variant_that_cannot_be_removed_is_disabled(shop: Shop) {
@@ -435,15 +462,12 @@ async fn quantities_in_the_history_need_the_scopes_of_the_stock(shop: Shop) {
     let creation = shop.last_action().await;
     let editor = shop.world.key(&[Scope::CatalogWrite]).await;
     for path in ["/v1/actions", "/v1/actions/preview"] {
-        let request = shop
-            .world
-            .post_as(&editor, path)
-            .json(&with_stock(&creation));
+        let request = shop.post_as(&editor, path).json(&with_stock(&creation));
         assert_eq!(request.status().await, 403, "{path}");
     }
     let path = format!("/v1/actions/{}/changes", id_of(&creation));
     assert_eq!(shop.get(&path).await["items"][0]["stock"][0]["after"], 5);
-    let changes = shop.world.get_as(&editor, &path).fetch().ok().await;
+    let changes = shop.get_as(&editor, &path).fetch().ok().await;
     assert_eq!(changes["items"][0]["kind"], "created");
     assert_eq!(changes["items"][0].get("stock"), None);
 }

@@ -2,11 +2,14 @@
 
 use reqwest::Method;
 use serde_json::json;
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use super::{Shop, undoing};
+use super::decisions::delete_as_action;
+use super::undoing;
 use crate::product_saves::PHOTO;
-use crate::world::{Fetch as _, Pending as _, each, id_of};
+use crate::shop::Shop;
+use crate::world::each;
 
 on_both_databases! {
     an_undo_keeps_later_changes_and_can_be_undone
@@ -65,8 +68,7 @@ async fn an_import_is_one_action_and_its_undo_touches_no_quantity(shop: Shop) {
     shop.import(file).await;
     assert_eq!(shop.last_action().await, import);
 
-    shop.post("/v1/stock/b/adjustments", &json!({"delta": 5}))
-        .fetch()
+    shop.send(Method::POST, "/v1/stock/b/adjustments", json!({"delta": 5}))
         .ok()
         .await;
     shop.patch("/v1/products/edited", json!({"cost": 1})).await;
@@ -101,10 +103,10 @@ async fn an_undo_puts_withdrawn_products_back_on_sale(shop: Shop) {
         .read_text()
         .await;
     assert_eq!(shop.last_action().await["change_count"], 2, "{report}");
-    assert_eq!(shop.world.get("/v1/products/mug").status().await, 404);
+    assert_eq!(shop.visit("/v1/products/mug").status().await, 404);
 
     shop.undo(&shop.last_action().await).await;
-    assert_eq!(shop.world.get("/v1/products/mug").status().await, 200);
+    assert_eq!(shop.visit("/v1/products/mug").status().await, 200);
     assert_eq!(shop.variants("/enabled").await, json!([true, true, true]));
     assert_eq!(shop.undo(&creation).await["skips"], json!([]));
     assert_eq!(shop.variants("/sku").await, json!([]));
@@ -118,7 +120,8 @@ async fn an_undo_waits_for_carts_and_unshipped_orders(shop: Shop) {
     let renaming = shop.last_action().await;
     let lines = json!({"lines": [{"sku": "b", "quantity": 1}, {"sku": "card", "quantity": 1}]});
     let cart = shop
-        .post("/v1/reservations", &lines)
+        .request(Method::POST, "/v1/reservations")
+        .json(&lines)
         .fetch()
         .created()
         .await;
@@ -128,12 +131,12 @@ async fn an_undo_waits_for_carts_and_unshipped_orders(shop: Shop) {
     );
 
     let confirm = format!("/v1/reservations/{}/confirm", id_of(&cart));
-    shop.post(&confirm, &json!({})).fetch().ok().await;
+    shop.send(Method::POST, &confirm, json!({})).ok().await;
     assert_eq!(
         shop.undo(&creation).await["skips"][0]["detail"],
         "An order of card has not been shipped yet. It is hidden instead of deleted."
     );
-    assert_eq!(shop.world.get("/v1/products/card").status().await, 404);
+    assert_eq!(shop.visit("/v1/products/card").status().await, 404);
     assert_eq!(shop.undo(&renaming).await["skips"], json!([]));
     assert_eq!(shop.get("/v1/stock/a").await["confirmed"], 1);
 }
@@ -149,7 +152,6 @@ async fn deleted_products_are_restored_unless_their_skus_are_in_use(shop: Shop) 
     let mut body = json!({"operation": {"type": "delete"}, "product_ids": [ids[0]]});
     let editor = shop.world.key(&[Scope::CatalogWrite]).await;
     let preview = shop
-        .world
         .post_as(&editor, "/v1/actions/preview")
         .json(&body)
         .fetch()
@@ -160,17 +162,14 @@ async fn deleted_products_are_restored_unless_their_skus_are_in_use(shop: Shop) 
     let deletion = shop.run(body).await;
     assert_eq!(deletion["progress"]["skipped"], 0);
     assert_eq!(shop.variants("/sku").await, json!([]));
-    assert_eq!(shop.world.get("/v1/products/kit").status().await, 404);
+    assert_eq!(shop.visit("/v1/products/kit").status().await, 404);
     shop.create("taken", json!({})).await;
     shop.patch("/v1/products/taken", json!({"slug": "a"})).await;
 
     let restore = shop.undo(&deletion).await;
     assert_eq!(each(&restore["skips"], "/reason"), json!(["sku_taken"]));
     assert_eq!(shop.get("/v1/products/lamp-a").await["id"], ids[0]);
-    assert_eq!(
-        shop.world.get("/v1/products/kit").fetch().ok().await["id"],
-        ids[1]
-    );
+    assert_eq!(shop.json("/v1/products/kit").await["id"], ids[1]);
     assert_eq!(shop.get("/v1/stock/a").await["on_hand"], 0);
     let removal = shop.undo(&restore).await;
     assert_eq!(shop.variants("/sku").await, json!(["taken"]));
@@ -198,15 +197,13 @@ async fn changes_of_variants_and_categories_are_undone(shop: Shop) {
     assert_eq!(shop.get("/v1/stock/a").await["on_hand"], 3);
 
     let path = "/v1/categories/tents";
-    shop.request(Method::PUT, path)
-        .json(&json!({"name": "Tents"}))
-        .fetch()
+    shop.send(Method::PUT, path, json!({"name": "Tents"}))
         .created()
         .await;
     let creation = shop.last_action().await;
     shop.patch(path, json!({"seo_title": "Camping"})).await;
     let edit = shop.last_action().await;
-    assert_eq!(shop.request(Method::DELETE, path).status().await, 204);
+    assert_eq!(shop.overwrite(Method::DELETE, path).status().await, 204);
     shop.undo(&shop.last_action().await).await;
     assert_eq!(shop.get(path).await["seo_title"], "Camping");
     assert_eq!(
@@ -235,7 +232,7 @@ async fn a_deleted_image_is_restored_once_with_its_caption_and_its_variants(shop
             id_of(&shop.get("/v1/products/a").await["images"][0])
         )
     };
-    let deletion = shop.delete(&image_path().await).await;
+    let deletion = delete_as_action(&shop, &image_path().await).await;
 
     assert_eq!(shop.preview(&undoing(&deletion)).await["changed"], 1);
     assert_eq!(shop.undo(&deletion).await["skips"], json!([]));
@@ -248,7 +245,7 @@ async fn a_deleted_image_is_restored_once_with_its_caption_and_its_variants(shop
     );
 
     // Deleting it again is a later decision.
-    let again = shop.delete(&image_path().await).await;
+    let again = delete_as_action(&shop, &image_path().await).await;
     assert_eq!(shop.undo(&deletion).await["change_count"], 0);
     shop.execute("DELETE FROM stanchion_catalog.deleted_images")
         .await;

@@ -1,7 +1,8 @@
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases, problem};
 
 use super::client::{Client, fence};
-use crate::world::{Fetch as _, Pending as _, id_of, merged, problem};
+use crate::world::merged;
 
 on_both_databases! {
     invalid_requests_are_rejected_and_store_nothing
@@ -78,7 +79,7 @@ async fn invalid_requests_are_rejected_and_store_nothing(client: Client) {
         "limit=0",
         "x=1",
     ] {
-        let request = client.world.get(&format!("/v1/jobs?{query}"));
+        let request = client.world.visit(&format!("/v1/jobs?{query}"));
         let response = request.bearer_auth(&client.admin).fetch().await;
         problem(response, "bad-request").await;
     }

@@ -1,8 +1,9 @@
 use futures_util::future::join_all;
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 
 use super::client::{Client, fence};
-use crate::world::{Fetch as _, Pending as _, merged};
+use crate::world::merged;
 
 on_both_databases! {
     concurrent_and_repeated_completions_succeed

@@ -3,10 +3,10 @@ use std::time::Duration;
 use reqwest::Response;
 use serde_json::{Value, json};
 use stanchion_jobs::backend::RescueRules;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{DatabaseKind, Fetch as _, Fixture, Pending as _, eventually, id_of};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, Pending as _, SOON, World, id_of, merged};
+use crate::world::{SOON, World, merged};
 
 /// A server, with the keys of a worker and of an administrator.
 pub(super) struct Client {
@@ -20,17 +20,21 @@ pub(super) fn fence(job: &Value) -> Value {
     json!({"attempt": job["attempt"], "lease": job["lease"]})
 }
 
-impl FromWorld for Client {
-    async fn from_world(world: World) -> Self {
+impl Fixture for Client {
+    async fn on(kind: DatabaseKind) -> Self {
+        Self::new(World::on(kind).await).await
+    }
+}
+
+impl Client {
+    pub(super) async fn new(world: World) -> Self {
         Self {
             worker: world.key(&[Scope::JobsEnqueue, Scope::JobsWork]).await,
             admin: world.key(&[Scope::JobsAdmin]).await,
             world,
         }
     }
-}
 
-impl Client {
     /// Sends a request as a worker.
     pub(super) async fn post(&self, path: &str, body: Value) -> Response {
         self.post_with(&self.worker, path, body).await

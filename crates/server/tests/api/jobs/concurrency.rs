@@ -6,10 +6,10 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{eventually, hold};
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, hold, id_of, on_both_databases};
 
 use super::client::Client;
-use crate::world::{Fetch as _, Pending as _, SOON, each, id_of, merged};
+use crate::world::{SOON, each, merged};
 
 on_both_databases! {
     a_blocked_job_names_the_job_that_it_waits_for

@@ -2,10 +2,12 @@ use std::collections::BTreeSet;
 
 use reqwest::StatusCode;
 use serde_json::{Value, json};
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{
+    Fetch as _, Pending as _, assert_contains, eventually, id_of, on_both_databases, problem,
+};
 
 use super::client::Client;
-use crate::world::{Fetch as _, Pending as _, SOON, id_of, merged, problem};
+use crate::world::{SOON, merged};
 
 on_both_databases! {
     a_retrying_job_is_shown_and_can_run_now

@@ -1,9 +1,10 @@
 //! Errors of jobs and their problem responses.
 
 use serde_json::{Value, json};
+use stanchion_testkit::{id_of, on_both_databases};
 
 use super::client::{Client, fence};
-use crate::world::{assert_problems, id_of};
+use crate::world::assert_problems;
 
 on_both_databases! { each_error_has_its_status_and_problem_type }
 

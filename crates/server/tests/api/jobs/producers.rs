@@ -5,12 +5,15 @@ use reqwest::{Method, Response};
 use serde_json::{Value, json};
 use stanchion_jobs::backend::ScheduleRow;
 use stanchion_kernel::Timestamp;
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{
+    DatabaseKind, Fetch as _, Fixture as _, Pending as _, assert_contains, eventually, id_of,
+    on_both_databases,
+};
 use stanchion_web::Module as _;
 use stanchion_web::auth::Scope;
 
 use super::client::{Client, fence};
-use crate::world::{Fetch as _, FromWorld as _, Options, Pending as _, SOON, World, id_of, merged};
+use crate::world::{Options, SOON, World, merged};
 
 on_both_databases! {
     a_producer_reads_the_result_of_its_own_job_only
@@ -133,7 +136,7 @@ async fn schedules_of_the_configuration_are_checked_and_cannot_be_replaced() {
         settings,
         ..Options::default()
     };
-    let client = Client::from_world(World::with(options).await).await;
+    let client = Client::new(World::with(options).await).await;
     let list = client.get("/v1/schedules").await;
     let row = ScheduleRow {
         name: "yearly".into(),
@@ -161,7 +164,7 @@ async fn schedules_of_the_configuration_are_checked_and_cannot_be_replaced() {
 #[tokio::test]
 async fn a_key_leaves_waiting_claims_to_others() {
     // The server has two slots.
-    let client = Client::from_world(World::start().await).await;
+    let client = Client::on(DatabaseKind::Sqlite).await;
     let claim = |key: &str, queue: &str, wait_seconds: u32| {
         let request = client
             .world
@@ -180,7 +183,7 @@ async fn a_key_leaves_waiting_claims_to_others() {
 
 #[tokio::test]
 async fn a_parked_job_asks_for_a_worker() {
-    let client = Client::from_world(World::start().await).await;
+    let client = Client::on(DatabaseKind::Sqlite).await;
     let job = client.running(json!({})).await;
     client.fail(&job, &json!({"reason": "unknown_kind"})).await;
     assert_eq!(client.get("/v1/queues").await["workers_wanted"], 1.0);

@@ -7,10 +7,10 @@ use futures_util::future::join_all;
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 use stanchion_kernel::Timestamp;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, on_both_databases};
 
 use super::client::Client;
-use crate::world::{Fetch as _, Pending as _, SOON, merged};
+use crate::world::{SOON, merged};
 
 on_both_databases! {
     jobs_start_at_the_rate_in_their_order_and_with_one_attempt

@@ -6,10 +6,10 @@ use futures_util::future::join_all;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use stanchion_kernel::Uuid;
-use stanchion_testkit::{Database, Postgres, assert_contains, hold, within};
+use stanchion_testkit::{Database, Pending as _, assert_contains, hold, id_of, within};
 
 use super::client::Client;
-use crate::world::{FromWorld as _, Options, Pending as _, SOON, Timeouts, World, id_of, merged};
+use crate::world::{Options, SOON, Timeouts, World, merged, migrated_postgres};
 
 const HANDBOOK: &str = include_str!("../../../../../docs/jobs.md");
 const GREET: &str = "kind => 'greet', queue => 'mail'";
@@ -29,7 +29,7 @@ impl Application {
     }
 
     async fn with(options: Options) -> Self {
-        let database = Postgres::shared().await.empty_database().await;
+        let database = migrated_postgres().await;
         let world = World::over(database.url(), options).await;
         let role = database.name().to_owned();
         let grants = HANDBOOK.lines().filter(|line| line.starts_with("GRANT "));
@@ -38,7 +38,7 @@ impl Application {
             .psql(&format!("CREATE ROLE {role} LOGIN; {grants}"))
             .await;
         Self {
-            client: Client::from_world(world).await,
+            client: Client::new(world).await,
             role,
             database,
         }

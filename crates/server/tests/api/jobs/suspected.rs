@@ -1,8 +1,8 @@
 use serde_json::json;
+use stanchion_testkit::{Pending as _, on_both_databases};
 use stanchion_web::auth::Scope;
 
 use super::client::Client;
-use crate::world::Pending as _;
 
 on_both_databases! {
     a_suspected_job_runs_alone_without_help_from_its_worker

@@ -2,10 +2,11 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
 use super::client::{Client, fence};
-use crate::world::{Fetch as _, Pending as _, assert_problems, id_of, merged};
+use crate::world::{assert_problems, merged};
 
 on_both_databases! {
     a_producer_cannot_work_and_cancels_only_its_own_jobs

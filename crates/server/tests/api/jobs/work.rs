@@ -1,11 +1,9 @@
 use reqwest::StatusCode;
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, id_of, on_both_databases, problem};
 
 use super::client::{Client, SHORT_TIMEOUT, fence};
-use crate::world::{
-    Fetch as _, Pending as _, SOON, client as http_client, header, id_of, merged, problem,
-};
+use crate::world::{SOON, client as http_client, header, merged};
 
 on_both_databases! {
     a_job_is_enqueued_claimed_extended_and_completed

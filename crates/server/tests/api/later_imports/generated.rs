@@ -6,7 +6,8 @@ use proptest::strategy::{Strategy as _, ValueTree as _};
 use proptest::test_runner::TestRunner;
 use serde_json::Value;
 
-use super::Shop;
+use super::{clear, import, read_variants};
+use crate::shop::Shop;
 
 /// Number of shops of each format. Raise it after a change of the import.
 const SHOPS: u32 = 4;
@@ -125,13 +126,13 @@ fn file(header: &str, products: &[Vec<Row>], columns: &[usize]) -> String {
 
 /// Imports a file, and returns its response if a row or the whole file was rejected.
 async fn rejection(shop: &Shop, file: &str) -> Option<Vec<Value>> {
-    let report = shop.import("currency=EUR", file).await;
+    let report = import(shop, "currency=EUR", file).await;
     (report.last().unwrap()["summary"]["failed"] != 0).then_some(report)
 }
 
 /// Checks the property. The first `identifying` columns of `header` identify every row.
 async fn check(header: &str, identifying: usize, product: Generator) {
-    let shop: Shop = crate::world::on(false).await;
+    let shop = Shop::start().await;
     let mut runner = TestRunner::deterministic();
     let all: Vec<_> = (0..header.split(',').count()).collect();
     for _ in 0..SHOPS {
@@ -140,9 +141,9 @@ async fn check(header: &str, identifying: usize, product: Generator) {
         let products: Vec<_> = (0..5).map(|n| product(&mut dice, n)).collect();
         let whole = file(header, &products, &all);
         assert_eq!(rejection(&shop, &whole).await, None, "{whole}");
-        let expected = shop.variants().await;
+        let expected = read_variants(&shop).await;
         let assert_same = async |last: &str| {
-            let found = shop.variants().await;
+            let found = read_variants(&shop).await;
             for (found, expected) in found.values().zip(expected.values()) {
                 assert!(
                     found == expected,
@@ -179,14 +180,14 @@ async fn check(header: &str, identifying: usize, product: Generator) {
             );
             assert_same(&subset).await;
         }
-        shop.clear().await;
+        clear(&shop).await;
         let parts = products.chunks(1 + dice.roll(3));
         let parts: Vec<_> = parts.map(|part| file(header, part, &all)).collect();
         for part in parts.iter().chain(parts.iter().rev()) {
             assert_eq!(rejection(&shop, part).await, None, "{whole}\n\n{part}");
         }
         assert_same(&parts.join("\n\n")).await;
-        shop.clear().await;
+        clear(&shop).await;
     }
 }
 

@@ -5,25 +5,38 @@ use std::time::Duration;
 use serde_json::json;
 use stanchion_kernel::settings::ServerUrl;
 use stanchion_storefront::Freshness;
-use stanchion_testkit::{Postgres, PostgresOptions, Redis, RedisOptions, SqliteFile, eventually};
+use stanchion_testkit::{
+    DatabaseKind, Fetch as _, Pending as _, Postgres, PostgresOptions, Redis, RedisOptions,
+    eventually,
+};
 
-use super::pages::{CAMPING, FRENCH_TENT, Shop, TENT};
-use crate::world::{Fetch as _, FromWorld as _, Options, Pending as _, SOON, World, each, header};
+use super::pages::{CAMPING, FRENCH_TENT, TENT, tent_shop, translate};
+use super::put_locale;
+use crate::world::{Options, SOON, World, each, header, migrated, migrated_postgres};
 
 #[tokio::test]
 async fn labels_and_translations_reach_another_server() {
-    let file = SqliteFile::temporary();
-    let shop = Shop::from_world(World::over(&file.url(), Options::default()).await).await;
+    let file = migrated(DatabaseKind::Sqlite).await;
+    let shop = tent_shop(World::over(&file.url(), Options::default()).await).await;
     let never_polls = Options {
         database: Some(|config| config.feed_poll = Duration::from_mins(10)),
         ..Options::default()
     };
     let other = World::over(&file.url(), never_polls).await;
-    let latest = |path| other.get(path).header("cache-control", "no-cache").fetch();
+    let latest = |path| {
+        other
+            .visit(path)
+            .header("cache-control", "no-cache")
+            .fetch()
+    };
     assert_eq!(latest(FRENCH_TENT).ok().await["name"], "Tente");
 
-    shop.put_locale("fr", json!({"labels": {"color": {"label": "Coloris"}}}))
-        .await;
+    put_locale(
+        &shop,
+        "fr",
+        json!({"labels": {"color": {"label": "Coloris"}}}),
+    )
+    .await;
     assert_eq!(
         header(&latest(TENT).await, "cache-status"),
         "stanchion; hit"
@@ -33,17 +46,16 @@ async fn labels_and_translations_reach_another_server() {
         "Coloris"
     );
 
-    shop.translate(CAMPING, "fr", json!({"name": "Bivouac"}))
-        .await;
+    translate(&shop, CAMPING, "fr", json!({"name": "Bivouac"})).await;
     assert_eq!(
         latest(FRENCH_TENT).ok().await["breadcrumbs"][0]["name"],
         "Bivouac"
     );
 
-    shop.translate(TENT, "fr", json!({"name": "Abri"})).await;
+    translate(&shop, TENT, "fr", json!({"name": "Abri"})).await;
     assert_eq!(latest(FRENCH_TENT).ok().await["name"], "Abri");
 
-    shop.put_locale("fr", json!({"status": "draft"})).await;
+    put_locale(&shop, "fr", json!({"status": "draft"})).await;
     assert_eq!(latest(FRENCH_TENT).ok().await["name"], "Tent");
 }
 
@@ -51,10 +63,10 @@ async fn labels_and_translations_reach_another_server() {
 async fn a_locale_needs_no_cache() {
     let mut options = Options::default();
     options.cache.l1_bytes = 0;
-    let shop = Shop::from_world(World::with(options).await).await;
+    let shop = tent_shop(World::with(options).await).await;
     for (status, name) in [("draft", "Tent"), ("public", "Tente")] {
-        shop.put_locale("fr", json!({"status": status})).await;
-        assert_eq!(shop.world.get(FRENCH_TENT).fetch().ok().await["name"], name);
+        put_locale(&shop, "fr", json!({"status": status})).await;
+        assert_eq!(shop.json(FRENCH_TENT).await["name"], name);
     }
 }
 
@@ -69,14 +81,14 @@ async fn a_cached_page_serves_every_locale_during_an_outage() {
         options.cache.redis_timeout_ms = 1_000;
         World::over(&postgres.url(), options).await
     };
-    let shop = Shop::from_world(start().await).await;
-    shop.put_locale("it", json!({})).await;
+    let shop = tent_shop(start().await).await;
+    put_locale(&shop, "it", json!({})).await;
     // The first server has learned of the locales from the feed, and this one at its start. No one has asked either for a locale.
     let second = start().await;
-    let status = async |world: &World| header(&world.get(TENT).fetch().await, "cache-status");
+    let status = async |world: &World| header(&world.visit(TENT).fetch().await, "cache-status");
     let is_shared = async || {
         for name in ["Tendina", "Tenda"] {
-            shop.translate(TENT, "it", json!({"name": name})).await;
+            translate(&shop, TENT, "it", json!({"name": name})).await;
         }
         status(&shop.world).await;
         second.cache.catch_up().await;
@@ -90,20 +102,20 @@ async fn a_cached_page_serves_every_locale_during_an_outage() {
     for world in [&shop.world, &second] {
         let is_stale = async || status(world).await.ends_with("detail=stale");
         eventually("the cache is stale", SOON, is_stale).await;
-        let response = world.get(FRENCH_TENT).fetch().await;
+        let response = world.visit(FRENCH_TENT).fetch().await;
         assert!(header(&response, "cache-status").ends_with("detail=stale"));
         let again = world
-            .get(FRENCH_TENT)
+            .visit(FRENCH_TENT)
             .header("if-none-match", header(&response, "etag"));
         assert_eq!(again.status().await, 304);
-        let page = world.get(FRENCH_TENT).fetch().ok().await;
+        let page = world.json(FRENCH_TENT).await;
         assert_eq!(page["name"], "Tente");
         assert_eq!(page["breadcrumbs"][0]["name"], "Plein air");
         assert_eq!(page["labels"]["Color"]["label"], "Couleur");
 
-        let draft = world.get(&format!("{TENT}?locale=it")).fetch().ok().await;
+        let draft = world.json(&format!("{TENT}?locale=it")).await;
         assert_eq!(draft["name"], "Tent");
-        let locales = world.get("/v1/locales").fetch().ok().await;
+        let locales = world.json("/v1/locales").await;
         assert_eq!(each(&locales["items"], "/tag"), json!(["fr"]));
     }
 }
@@ -111,21 +123,15 @@ async fn a_cached_page_serves_every_locale_during_an_outage() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_server_hides_a_locale_that_it_closed_just_before_an_outage() {
-    let database = Postgres::shared().await.empty_database().await;
-    let shop = Shop::from_world(World::over(database.url(), Options::default()).await).await;
-    let is_translated = async || {
-        shop.world
-            .get(FRENCH_TENT)
-            .read_text()
-            .await
-            .contains("Tente")
-    };
+    let database = migrated_postgres().await;
+    let shop = tent_shop(World::over(database.url(), Options::default()).await).await;
+    let is_translated = async || shop.visit(FRENCH_TENT).read_text().await.contains("Tente");
     assert!(is_translated().await);
     // Only readers of the feed need this table, so writes still commit.
     database
         .psql("ALTER TABLE stanchion_store.feed_pruned RENAME TO gone")
         .await;
-    shop.put_locale("fr", json!({"status": "draft"})).await;
+    put_locale(&shop, "fr", json!({"status": "draft"})).await;
     database
         .psql("ALTER TABLE stanchion_catalog.locales RENAME TO gone")
         .await;

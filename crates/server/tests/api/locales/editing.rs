@@ -2,11 +2,12 @@
 
 use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
 use super::put_locale;
-use crate::history::Shop;
-use crate::world::{Fetch as _, FromWorld as _, Pending as _, World, each, header, id_of};
+use crate::shop::Shop;
+use crate::world::{each, header};
 
 on_both_databases! {
     a_deleted_product_or_category_returns_with_its_translations
@@ -23,14 +24,14 @@ fn names() -> Value {
 /// Adds a lamp and its category, which both have the [`names`].
 async fn fill(shop: &Shop) {
     for tag in ["de", "fr"] {
-        put_locale(&shop.world, &shop.key, tag, json!({})).await;
+        put_locale(shop, tag, json!({})).await;
     }
     shop.create("lamp", json!({"translations": names()})).await;
     shop.patch(LAMPS, json!({"translations": names()})).await;
 }
 
 async fn start() -> Shop {
-    let shop = Shop::from_world(World::start().await).await;
+    let shop = Shop::start().await;
     fill(&shop).await;
     shop
 }
@@ -40,11 +41,11 @@ pub(super) async fn details(shop: &Shop, path: &str) -> Value {
 }
 
 pub(super) async fn put(shop: &Shop, path: &str, body: &Value) -> Response {
-    shop.request(Method::PUT, path).json(body).fetch().await
+    shop.overwrite(Method::PUT, path).json(body).fetch().await
 }
 
 pub(super) async fn delete(shop: &Shop, path: &str) {
-    let response = shop.request(Method::DELETE, path).fetch().await;
+    let response = shop.overwrite(Method::DELETE, path).fetch().await;
     assert_eq!(response.status(), StatusCode::NO_CONTENT);
 }
 
@@ -54,7 +55,10 @@ async fn stored(shop: &Shop, path: &str) -> Value {
 
 async fn translate(shop: &Shop, path: &str, translations: Value) -> Response {
     let body = json!({"translations": translations});
-    shop.request(Method::PATCH, path).json(&body).fetch().await
+    shop.overwrite(Method::PATCH, path)
+        .json(&body)
+        .fetch()
+        .await
 }
 
 #[tokio::test]
@@ -83,7 +87,7 @@ async fn invalid_translations_are_all_named_and_change_nothing() {
             .invalid_at("/translations")
             .await;
         let view = json!({"locale": "fr", "name": "Lampe"});
-        shop.request(Method::PATCH, path)
+        shop.overwrite(Method::PATCH, path)
             .json(&view)
             .fetch()
             .invalid_at("/locale")
@@ -169,11 +173,7 @@ async fn only_editors_who_ask_get_translations_and_can_send_them_back() {
         assert!(!saved.text().await.unwrap().contains("translations"));
     }
     let reader = shop.world.key(&[Scope::CatalogRead]).await;
-    let export = shop
-        .world
-        .get_as(&reader, "/v1/catalog/export")
-        .read_text()
-        .await;
+    let export = shop.get_as(&reader, "/v1/catalog/export").read_text().await;
     assert!(
         export.contains("A lamp.") && !export.contains("Leuchte"),
         "{export}"

@@ -1,12 +1,13 @@
 //! Attempts to read the texts of a draft locale, and the labels of goods that are not public.
 
 use serde_json::json;
+use stanchion_testkit::{Fetch as _, Pending as _, id_of};
 use stanchion_web::auth::Scope;
 
-use super::pages::{CAMPING, CART, Shop, TENT};
-use crate::world::{
-    Fetch as _, FromWorld as _, Pending as _, World, header, id_of, merged, product,
-};
+use super::pages::{CAMPING, CART, TENT, tent_shop, translate};
+use super::put_locale;
+use crate::shop::Shop;
+use crate::world::{World, header, merged, product};
 
 const DRAFT: &str = "fr-CH";
 const SECRET: &str = "Unannounced";
@@ -26,31 +27,32 @@ async fn add_secrets(shop: &Shop) {
         product("OTHER", "active"),
         &json!({"slug": "other", "categories": ["Camping/Tents"]}),
     );
-    shop.world
-        .post_as(&shop.editor, "/v1/products")
-        .json(&other)
-        .fetch()
-        .created()
-        .await;
-    shop.put_locale(
+    shop.create_product(other).await;
+    put_locale(
+        shop,
         DRAFT,
         json!({"labels": {"color": {"label": SECRET, "values": {"Red": SECRET}}}}),
     )
     .await;
     for path in [TENT, CAMPING] {
-        shop.translate(path, DRAFT, json!({"name": SECRET, "description": SECRET}))
-            .await;
+        translate(
+            shop,
+            path,
+            DRAFT,
+            json!({"name": SECRET, "description": SECRET}),
+        )
+        .await;
     }
     // Those of a disabled variant, of no product at all, and of a private attribute.
     let labels = json!({"color": {"values": {"Pink": SECRET, "Gold": SECRET}}, "supplier": {"label": SECRET}});
-    shop.put_locale("fr", json!({"labels": labels})).await;
+    put_locale(shop, "fr", json!({"labels": labels})).await;
 }
 
 /// Lists a path for each `GET` route of the API, and further ones for the parameters that change what a route returns.
-async fn paths(Shop { world, editor }: &Shop, cursor: &str) -> Vec<String> {
+async fn paths(world: &World, editor: &str, cursor: &str) -> Vec<String> {
     let actions = world.get_as(editor, "/v1/actions").fetch().ok().await;
     let action = format!("actions/{}", id_of(&actions["items"][0]));
-    let tent = world.get(TENT).fetch().ok().await;
+    let tent = world.json(TENT).await;
     let mut paths = vec![
         format!("/v1/changes?after={cursor}&"),
         format!("/v1/changes?after={cursor}&topic=locale&"),
@@ -79,8 +81,9 @@ async fn paths(Shop { world, editor }: &Shop, cursor: &str) -> Vec<String> {
 
 #[tokio::test]
 async fn no_route_reveals_a_draft_locale_or_an_unused_label() {
-    let shop = Shop::from_world(World::start().await).await;
-    let Shop { world, editor } = &shop;
+    let shop = tent_shop(World::start().await).await;
+    let world = &shop.world;
+    let editor = &shop.key;
     let mut scopes = Scope::ALL.to_vec();
     scopes.retain(|scope| *scope != Scope::CatalogWrite);
     let colleague = world.key(&scopes).await;
@@ -106,10 +109,10 @@ async fn no_route_reveals_a_draft_locale_or_an_unused_label() {
         assert!(response.text().await.unwrap().contains(SECRET), "{path}");
     }
 
-    for path in paths(&shop, now["next_cursor"].as_str().unwrap()).await {
+    for path in paths(world, editor, now["next_cursor"].as_str().unwrap()).await {
         for query in ["", "details=true", "locale=fr", "locale=fr-CH"] {
             let path = format!("{path}{query}");
-            for request in [world.get(&path), world.get_as(&colleague, &path)] {
+            for request in [world.visit(&path), world.get_as(&colleague, &path)] {
                 let text = request.read_text().await;
                 let is_revealed =
                     text.to_lowercase().contains(&SECRET.to_lowercase()) || text.contains(DRAFT);

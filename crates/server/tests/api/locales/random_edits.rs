@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_kernel::Entropy;
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 
 use super::editing::{delete, details, put};
 use super::put_locale;
-use crate::history::Shop;
-use crate::world::{Fetch as _, Pending as _};
+use crate::shop::Shop;
 
 on_both_databases! {
     random_edits_change_only_the_texts_that_they_name
@@ -117,7 +117,7 @@ struct Run {
 impl Run {
     async fn start(shop: Shop, seed: u64) -> Self {
         for tag in TAGS {
-            put_locale(&shop.world, &shop.key, tag, json!({})).await;
+            put_locale(&shop, tag, json!({})).await;
         }
         shop.create("lamp", json!({})).await;
         let mut model = Model::default();
@@ -283,7 +283,7 @@ impl Run {
         let view = self.shop.get(&format!("{path}?locale={tag}")).await;
         for method in [Method::PUT, Method::PATCH] {
             self.shop
-                .request(method, path)
+                .overwrite(method, path)
                 .json(&view)
                 .fetch()
                 .refused(422, "validation")

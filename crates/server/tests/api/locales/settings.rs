@@ -3,10 +3,11 @@
 use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Map, Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 use stanchion_web::auth::Scope;
 
 use super::put_locale;
-use crate::world::{Fetch as _, Pending as _, World, each, header};
+use crate::world::{World, each, header};
 
 on_both_databases! {
     a_change_needs_the_version_and_keeps_the_labels_that_it_omits
@@ -117,8 +118,8 @@ async fn an_invalid_locale_changes_nothing(world: World) {
 
 async fn only_editors_see_drafts_and_labels(world: World) {
     let editor = open(&world).await;
-    put_locale(&world, &editor, "ja", json!({})).await;
-    let public = world.get("/v1/locales").fetch().ok().await;
+    put_locale(&world.with_key(&editor), "ja", json!({})).await;
+    let public = world.json("/v1/locales").await;
     assert_eq!(public["items"], json!([{"tag": "fr-CH"}]));
     let all = world.get_as(&editor, "/v1/locales").fetch().ok().await;
     assert_eq!(each(&all["items"], "/status"), json!(["public", "draft"]));

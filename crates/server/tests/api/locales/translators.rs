@@ -6,9 +6,10 @@ use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
 use stanchion_importer::shop_file::{read_plain_rows, write_plain_row};
+use stanchion_testkit::{DatabaseKind, Fetch as _, Fixture as _, Pending as _, on_both_databases};
 
-use crate::history::Shop;
-use crate::world::{Fetch as _, Pending as _, each, merged, on};
+use crate::shop::Shop;
+use crate::world::{each, merged};
 
 on_both_databases! {
     pages_of_any_size_list_each_text_once
@@ -33,9 +34,7 @@ const COLUMNS: [&str; 8] = [
 
 /// Adds French, and a product with two categories and three texts, which needs four labels.
 async fn fill(shop: &Shop) {
-    shop.request(Method::PUT, "/v1/locales/fr")
-        .json(&json!({}))
-        .fetch()
+    shop.send(Method::PUT, "/v1/locales/fr", json!({}))
         .created()
         .await;
     let fields = json!({
@@ -64,10 +63,13 @@ fn translated(row: &Value, text: &str) -> Value {
 }
 
 async fn save(shop: &Shop, row: &Value, text: &str) -> Value {
-    shop.post(PATH, &json!({"items": [translated(row, text)]}))
-        .fetch()
-        .ok()
-        .await
+    shop.send(
+        Method::POST,
+        PATH,
+        json!({"items": [translated(row, text)]}),
+    )
+    .ok()
+    .await
 }
 
 async fn download(shop: &Shop) -> String {
@@ -247,7 +249,10 @@ async fn a_bad_row_does_not_hold_up_the_others(shop: Shop) {
         translated(&all[4], " "),
     ]);
     for expected in [[3, 0, 9], [0, 3, 9]] {
-        let report = shop.post(PATH, &json!({"items": items})).fetch().ok().await;
+        let report = shop
+            .send(Method::POST, PATH, json!({"items": items}))
+            .ok()
+            .await;
         assert_eq!(counts(&report), expected, "{report}");
         for (at, rejection) in report["rejections"].as_array().unwrap().iter().enumerate() {
             assert_eq!(rejection["row"], at);
@@ -265,7 +270,7 @@ async fn a_bad_row_does_not_hold_up_the_others(shop: Shop) {
 
 #[tokio::test]
 async fn a_damaged_translators_file_changes_nothing() {
-    let shop: Shop = on(false).await;
+    let shop = Shop::start().await;
     fill(&shop).await;
     let before = rows(&shop, "").await;
     let file = fill_in(&download(&shop).await);
@@ -331,7 +336,7 @@ async fn a_damaged_translators_file_changes_nothing() {
 
 #[tokio::test]
 async fn translators_can_save_different_labels_at_the_same_time() {
-    let shop: Shop = on(false).await;
+    let shop = Shop::start().await;
     fill(&shop).await;
     let tones: Vec<String> = (0..40).map(|n| format!("Tone {n}")).collect();
     shop.create("b", json!({"attributes": {"color": tones}}))
@@ -349,7 +354,7 @@ async fn translators_can_save_different_labels_at_the_same_time() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_locked_product_is_reported_as_busy() {
-    let shop: Shop = on(true).await;
+    let shop = Shop::on(DatabaseKind::Postgres).await;
     fill(&shop).await;
     let id = shop.create("b", json!({})).await;
     let file = fill_in(&download(&shop).await);
@@ -371,7 +376,7 @@ async fn a_locked_product_is_reported_as_busy() {
 
 #[tokio::test]
 async fn slow_a_large_catalog_is_translated_across_pages_and_batches() {
-    let shop: Shop = on(false).await;
+    let shop = Shop::start().await;
     fill(&shop).await;
     let lines: Vec<String> = (0..5_100)
         .map(|n| format!("s{n},Lamp {n},1,c{},Tone {}", n % 210, n / 100))

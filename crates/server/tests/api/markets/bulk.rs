@@ -1,10 +1,13 @@
 //! Bulk changes in a market, and the markets that a sale misses.
 
+use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Pending as _, on_both_databases};
 
 use super::put_market;
-use crate::history::{Shop, undoing};
-use crate::world::{Fetch as _, Pending as _, each};
+use crate::history::undoing;
+use crate::shop::Shop;
+use crate::world::each;
 
 on_both_databases! {
     each_operation_changes_only_its_market_and_is_undone
@@ -29,7 +32,7 @@ pub(super) async fn open_markets(shop: &Shop) -> Value {
         ),
         ("us", json!({"currency": "USD", "status": "public"})),
     ] {
-        put_market(&shop.world, &shop.key, key, fields).await;
+        put_market(shop, key, fields).await;
     }
     let markets = json!({"jp": {"regular_price": 4000, "sale": {"price": 3900}}, "us": {"regular_price": 3500}});
     shop.patch(
@@ -180,11 +183,11 @@ async fn invalid_changes_leave_the_markets_as_they_are(shop: Shop) {
         json!({"type": "set_status", "status": "draft", "market": "us"}),
         json!({"type": "delete", "market": "us"}),
     ] {
-        shop.post(
+        shop.send(
+            Method::POST,
             "/v1/actions",
-            &json!({"operation": operation, "product_ids": ids}),
+            json!({"operation": operation, "product_ids": ids}),
         )
-        .fetch()
         .invalid_at("/operation/market")
         .await;
     }

@@ -2,13 +2,15 @@
 
 use reqwest::{RequestBuilder, StatusCode};
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{
+    DatabaseKind, Fetch as _, Fixture, Pending as _, eventually, id_of, on_both_databases,
+};
 use stanchion_web::auth::Scope;
 
-use super::pages::{SHIRT, Shop};
-use crate::world::{
-    Fetch as _, FromWorld, Pending as _, SOON, World, header, id_of, merged, product,
-};
+use super::pages::{SHIRT, shirt_shop};
+use super::put_market;
+use crate::shop::Shop;
+use crate::world::{SOON, World, header, merged, product};
 
 on_both_databases! {
     no_route_reveals_a_market_that_the_caller_may_not_see
@@ -66,7 +68,7 @@ impl Outsider {
     fn get(&self, world: &World, path: &str) -> RequestBuilder {
         match &self.key {
             Some(key) => world.get_as(key, path),
-            None => world.get(path),
+            None => world.visit(path),
         }
     }
 }
@@ -79,9 +81,15 @@ struct Wholesaler {
     outsiders: [Outsider; 3],
 }
 
-impl FromWorld for Wholesaler {
-    async fn from_world(world: World) -> Self {
-        let shop = Shop::from_world(world).await;
+impl Fixture for Wholesaler {
+    async fn on(kind: DatabaseKind) -> Self {
+        Self::new(World::on(kind).await).await
+    }
+}
+
+impl Wholesaler {
+    async fn new(world: World) -> Self {
+        let shop = shirt_shop(world).await;
         let world = &shop.world;
         let mut scopes = Scope::ALL.to_vec();
         scopes.retain(|scope| *scope != Scope::CatalogWrite);
@@ -99,20 +107,20 @@ impl FromWorld for Wholesaler {
             &json!({"slug": "other", "categories": ["Men/Shirts"]}),
         );
         world
-            .post_as(&shop.editor, "/v1/products")
+            .post_as(&shop.key, "/v1/products")
             .json(&other)
             .fetch()
             .created()
             .await;
         for market in &HIDDEN {
             let fields = json!({"currency": "JPY", "status": market.status, "rate": market.rate, "follows_sales": false});
-            shop.put_market(market.key, fields).await;
+            put_market(&shop, market.key, fields).await;
             let variant =
                 json!({"sku": "M", "markets": {market.key: {"regular_price": market.own_price}}});
-            shop.patch(json!({"variants": [variant]})).await;
+            shop.patch(SHIRT, json!({"variants": [variant]})).await;
         }
         // Those who may see the prices read them first, so that every cache has them.
-        for (market, key) in HIDDEN.iter().zip([&dealer, &shop.editor]) {
+        for (market, key) in HIDDEN.iter().zip([&dealer, &shop.key]) {
             for path in MARKET_READS {
                 let get = || world.get_as(key, &format!("{path}market={}", market.key));
                 eventually(path, SOON, async || {
@@ -126,7 +134,7 @@ impl FromWorld for Wholesaler {
             }
         }
         Self {
-            shirt: world.get(SHIRT).fetch().ok().await,
+            shirt: world.json(SHIRT).await,
             shop,
             events,
             outsiders: [
@@ -145,12 +153,11 @@ impl FromWorld for Wholesaler {
             ],
         }
     }
-}
 
-impl Wholesaler {
     /// Lists a path for each `GET` route of the API, and further ones for the parameters that change what a route returns.
     async fn paths(&self) -> Vec<String> {
-        let Shop { world, editor } = &self.shop;
+        let world = &self.shop.world;
+        let editor = &self.shop.key;
         let actions = world.get_as(editor, "/v1/actions").fetch().ok().await;
         let action = format!("actions/{}", id_of(&actions["items"][0]));
         let mut paths = vec![
@@ -204,7 +211,8 @@ async fn no_route_reveals_a_market_that_the_caller_may_not_see(wholesaler: Whole
 }
 
 async fn a_hidden_market_looks_like_a_typo_even_with_its_cursor_or_tag(wholesaler: Wholesaler) {
-    let Shop { world, editor } = &wholesaler.shop;
+    let world = &wholesaler.shop.world;
+    let editor = &wholesaler.shop.key;
     let without_result = ["/v1/products/unknown?", "/v1/availability?sku=UNKNOWN&"];
     for outsider in &wholesaler.outsiders {
         let refusal = async |path: String| {
@@ -233,7 +241,7 @@ async fn a_hidden_market_looks_like_a_typo_even_with_its_cursor_or_tag(wholesale
             }
         }
     }
-    let public = world.get(&format!("{SHIRT}?market=ch")).fetch().await;
+    let public = world.visit(&format!("{SHIRT}?market=ch")).fetch().await;
     assert_eq!(public.status(), StatusCode::OK);
     assert!(header(&public, "cache-control").starts_with("public"));
 }

@@ -2,12 +2,12 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 use stanchion_web::auth::Scope;
 
 use super::put_market;
-use crate::world::{
-    Fetch as _, FromWorld, Pending as _, World, each, header, merged, product_of_page,
-};
+use crate::shop::Shop;
+use crate::world::{World, each, header, merged, product_of_page};
 
 on_both_databases! {
     order_filters_and_facets_follow_the_market
@@ -16,84 +16,55 @@ on_both_databases! {
     a_cursor_does_not_open_another_market_or_a_closed_one
 }
 
-/// A euro shop that converts its prices for Japan, and has its own for the US.
-struct Shop {
-    world: World,
-    editor: String,
+/// Sells in euros, converts its prices for Japan, and has its own for the US.
+async fn clothes_shop(world: World) -> Shop {
+    let shop = Shop::with_scopes(world, &[Scope::CatalogWrite]).await;
+    create(
+        &shop,
+        "mug",
+        json!({"sku": "MUG", "regular_price": 900, "categories": ["Kitchen"]}),
+    )
+    .await;
+    let japan =
+        json!({"currency": "JPY", "status": "public", "rate": "163.5", "follows_sales": true});
+    put_market(&shop, "jp", japan).await;
+    put_market(&shop, "us", json!({"currency": "USD", "status": "public"})).await;
+    let variants = json!([
+        {"sku": "OFF", "options": {"Color": "Pink"}, "regular_price": 1, "enabled": false, "markets": {"us": {"regular_price": 1}}},
+        {"sku": "RED", "options": {"Color": "Red"}, "regular_price": 2900, "sale": {"price": 1900}},
+        {"sku": "BLUE", "options": {"Color": "Blue"}, "regular_price": 3000, "markets": {
+            "us": {"regular_price": 3500, "sale": {"price": 1, "starts_at": "2100-01-01T00:00:00Z"}}, "jp": {"enabled": false},
+        }},
+    ]);
+    create(&shop, "shirt", json!({"variants": variants})).await;
+    let on_sale = json!({"us": {"regular_price": 4000, "sale": {"price": 2000, "ends_at": "2100-01-01T00:00:00Z"}}});
+    create(
+        &shop,
+        "coat",
+        json!({"sku": "COAT", "regular_price": 8000, "markets": on_sale}),
+    )
+    .await;
+    create(
+        &shop,
+        "hat",
+        json!({"sku": "HAT", "regular_price": 1000, "status": "draft"}),
+    )
+    .await;
+    shop
 }
 
-impl FromWorld for Shop {
-    async fn from_world(world: World) -> Self {
-        let editor = world.key(&[Scope::CatalogWrite]).await;
-        let shop = Self { world, editor };
-        shop.create(
-            "mug",
-            json!({"sku": "MUG", "regular_price": 900, "categories": ["Kitchen"]}),
-        )
-        .await;
-        let japan =
-            json!({"currency": "JPY", "status": "public", "rate": "163.5", "follows_sales": true});
-        shop.put_market("jp", japan).await;
-        shop.put_market("us", json!({"currency": "USD", "status": "public"}))
-            .await;
-        let variants = json!([
-            {"sku": "OFF", "options": {"Color": "Pink"}, "regular_price": 1, "enabled": false, "markets": {"us": {"regular_price": 1}}},
-            {"sku": "RED", "options": {"Color": "Red"}, "regular_price": 2900, "sale": {"price": 1900}},
-            {"sku": "BLUE", "options": {"Color": "Blue"}, "regular_price": 3000, "markets": {
-                "us": {"regular_price": 3500, "sale": {"price": 1, "starts_at": "2100-01-01T00:00:00Z"}}, "jp": {"enabled": false},
-            }},
-        ]);
-        shop.create("shirt", json!({"variants": variants})).await;
-        let on_sale = json!({"us": {"regular_price": 4000, "sale": {"price": 2000, "ends_at": "2100-01-01T00:00:00Z"}}});
-        shop.create(
-            "coat",
-            json!({"sku": "COAT", "regular_price": 8000, "markets": on_sale}),
-        )
-        .await;
-        shop.create(
-            "hat",
-            json!({"sku": "HAT", "regular_price": 1000, "status": "draft"}),
-        )
-        .await;
-        shop
-    }
-}
-
-impl Shop {
-    async fn create(&self, name: &str, fields: Value) {
-        let common =
-            json!({"name": name, "status": "active", "currency": "EUR", "categories": ["Clothes"]});
-        let request = self.world.post_as(&self.editor, "/v1/products");
-        request
-            .json(&merged(common, &fields))
-            .fetch()
-            .created()
-            .await;
-    }
-
-    async fn put_market(&self, key: &str, fields: Value) {
-        put_market(&self.world, &self.editor, key, fields).await;
-    }
-
-    /// Reads as a shopper who needs the latest changes.
-    async fn read(&self, path: &str) -> reqwest::Response {
-        let request = self.world.get(path);
-        request
-            .header("cache-control", "stale-if-error=0")
-            .fetch()
-            .await
-    }
-
-    async fn search(&self, query: &str) -> Value {
-        self.read(&format!("/v1/search?{query}")).ok().await
-    }
+async fn create(shop: &Shop, name: &str, fields: Value) {
+    let common =
+        json!({"name": name, "status": "active", "currency": "EUR", "categories": ["Clothes"]});
+    shop.create_product(merged(common, &fields)).await;
 }
 
 fn amounts(page: &Value) -> Value {
     each(&page["items"], "/variant/price/amount")
 }
 
-async fn order_filters_and_facets_follow_the_market(shop: Shop) {
+async fn order_filters_and_facets_follow_the_market(world: World) {
+    let shop = clothes_shop(world).await;
     for (query, expected) in [
         ("sort=price", json!([900, 1900, 8000])),
         ("market=jp&sort=price", json!([1472, 3107, 13080])),
@@ -104,9 +75,13 @@ async fn order_filters_and_facets_follow_the_market(shop: Shop) {
         ("market=jp&price_min=3107&price_max=9000", json!([3107])),
         ("market=us&q=mug", json!([])),
     ] {
-        assert_eq!(amounts(&shop.search(query).await), expected, "{query}");
+        assert_eq!(
+            amounts(&shop.search_latest(query).await),
+            expected,
+            "{query}"
+        );
     }
-    let page = shop.search("market=jp&facet=Color").await;
+    let page = shop.search_latest("market=jp&facet=Color").await;
     assert_eq!(
         page["facets"][0]["values"],
         json!([{"value": "Red", "count": 1}])
@@ -116,7 +91,9 @@ async fn order_filters_and_facets_follow_the_market(shop: Shop) {
         json!({"min": 1472, "max": 13080, "min_decimal": "1472", "max_decimal": "13080", "currency": "JPY"})
     );
 
-    let kitchen = shop.search("market=us&category=kitchen&sku=MUG").await;
+    let kitchen = shop
+        .search_latest("market=us&category=kitchen&sku=MUG")
+        .await;
     assert_eq!(kitchen["category"]["name"], "Kitchen");
     assert_eq!(
         kitchen["unmatched_filters"],
@@ -124,16 +101,19 @@ async fn order_filters_and_facets_follow_the_market(shop: Shop) {
     );
 
     let hidden = "/v1/search?market=jp&sku=HAT&sku=OFF&sku=BLUE";
-    let for_editor = shop.world.get_as(&shop.editor, hidden).fetch().ok().await;
+    let for_editor = shop.get(hidden).await;
     assert_eq!(amounts(&for_editor), json!([1635]));
 }
 
-async fn an_item_has_the_options_and_prices_of_its_page(shop: Shop) {
+async fn an_item_has_the_options_and_prices_of_its_page(world: World) {
+    let shop = clothes_shop(world).await;
     for market in ["jp", "us"] {
         for slug in ["shirt", "coat"] {
             let path = format!("/v1/products/{slug}?market={market}");
-            let page = product_of_page(shop.read(&path).ok().await);
-            let found = shop.search(&format!("market={market}&slug={slug}")).await;
+            let page = product_of_page(shop.visit_latest(&path).ok().await);
+            let found = shop
+                .search_latest(&format!("market={market}&slug={slug}"))
+                .await;
             let item = &found["items"][0];
             assert_eq!(item["market"], market);
             assert_eq!(item["variant_count"], 1, "{path}");
@@ -142,14 +122,12 @@ async fn an_item_has_the_options_and_prices_of_its_page(shop: Shop) {
         }
     }
     let edit = json!({"sku": "RED", "markets": {"us": {"regular_price": 3300}}});
-    let patch = shop.world.overwrite(Method::PATCH, "/v1/products/shirt");
-    patch
-        .bearer_auth(&shop.editor)
+    shop.overwrite(Method::PATCH, "/v1/products/shirt")
         .json(&edit)
         .fetch()
         .ok()
         .await;
-    let item = shop.search("market=us&slug=shirt").await["items"][0].take();
+    let item = shop.search_latest("market=us&slug=shirt").await["items"][0].take();
     assert_eq!(item["options"][0]["values"], json!(["Red", "Blue"]));
     assert_eq!(
         item["price_range"],
@@ -157,37 +135,46 @@ async fn an_item_has_the_options_and_prices_of_its_page(shop: Shop) {
     );
 }
 
-async fn a_new_rate_reaches_searches_and_related_products(shop: Shop) {
+async fn a_new_rate_reaches_searches_and_related_products(world: World) {
+    let shop = clothes_shop(world).await;
     let of_mug = "/v1/products/mug/related?market=us";
     let of_coat = "/v1/products/coat/related?market=us";
-    assert_eq!(shop.search("market=us").await["total"], 2);
-    assert_eq!(amounts(&shop.read(of_coat).ok().await), json!([3500]));
-    shop.read(of_mug).refused(404, "not-found").await;
+    assert_eq!(shop.search_latest("market=us").await["total"], 2);
+    assert_eq!(
+        amounts(&shop.visit_latest(of_coat).ok().await),
+        json!([3500])
+    );
+    shop.visit_latest(of_mug).refused(404, "not-found").await;
 
-    shop.put_market("us", json!({"rate": "1.1", "follows_sales": false}))
-        .await;
-    assert_eq!(amounts(&shop.read(of_coat).ok().await), json!([3190]));
-    let page = shop.search("market=us&sort=price").await;
+    put_market(&shop, "us", json!({"rate": "1.1", "follows_sales": false})).await;
+    assert_eq!(
+        amounts(&shop.visit_latest(of_coat).ok().await),
+        json!([3190])
+    );
+    let page = shop.search_latest("market=us&sort=price").await;
     assert_eq!(amounts(&page), json!([990, 2000, 3190]));
-    shop.read(of_mug).ok().await;
+    shop.visit_latest(of_mug).ok().await;
 }
 
-async fn a_cursor_does_not_open_another_market_or_a_closed_one(shop: Shop) {
-    let first = shop.search("market=us&limit=1").await;
+async fn a_cursor_does_not_open_another_market_or_a_closed_one(world: World) {
+    let shop = clothes_shop(world).await;
+    let first = shop.search_latest("market=us&limit=1").await;
     let cursor = first["next_cursor"].as_str().unwrap();
     for other in ["", "&market=jp"] {
         let path = format!("/v1/search?cursor={cursor}{other}");
-        shop.read(&path).refused(400, "invalid-cursor").await;
+        shop.visit_latest(&path)
+            .refused(400, "invalid-cursor")
+            .await;
     }
-    shop.put_market("us", json!({"status": "private"})).await;
+    put_market(&shop, "us", json!({"status": "private"})).await;
     let dealer = shop
         .world
         .key(&[Scope::CatalogRead, Scope::MarketsRead])
         .await;
     let next = format!("/v1/search?cursor={cursor}&market=us");
     for path in [&next, "/v1/products/coat/related?market=us"] {
-        shop.read(path).refused(400, "unknown-market").await;
-        let response = shop.world.get_as(&dealer, path).fetch().await;
+        shop.visit_latest(path).refused(400, "unknown-market").await;
+        let response = shop.get_as(&dealer, path).fetch().await;
         assert_eq!(header(&response, "cache-control"), "private, no-cache");
         assert_eq!(amounts(&response.json().await.unwrap()), json!([3500]));
     }

@@ -3,10 +3,11 @@
 use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 use stanchion_web::auth::Scope;
 
 use super::put_market;
-use crate::world::{Fetch as _, Pending as _, World, each, header, merged, product};
+use crate::world::{World, each, header, merged, product};
 
 on_both_databases! {
     a_change_needs_the_version_and_keeps_the_fields_that_it_omits
@@ -134,21 +135,25 @@ async fn a_typo_in_a_live_rate_needs_force(world: World) {
         assert_eq!(problem["rate"], "0.94");
     }
     set(json!("1.128")).ok().await;
-    put_market(&world, &key, "ch", json!({"rate": "9", "status": "draft"})).await;
+    put_market(
+        &world.with_key(&key),
+        "ch",
+        json!({"rate": "9", "status": "draft"}),
+    )
+    .await;
     assert_eq!(set(Value::Null).ok().await.get("rate"), None);
 }
 
 async fn each_caller_lists_the_markets_that_it_may_use(world: World) {
     let editor = open(&world).await;
     put_market(
-        &world,
-        &editor,
+        &world.with_key(&editor),
         "dealers",
         json!({"currency": "EUR", "status": "private"}),
     )
     .await;
-    put_market(&world, &editor, "jp", json!({"currency": "JPY"})).await;
-    let public = world.get("/v1/markets").fetch().ok().await;
+    put_market(&world.with_key(&editor), "jp", json!({"currency": "JPY"})).await;
+    let public = world.json("/v1/markets").await;
     assert_eq!(
         public["items"],
         json!([{"key": "ch", "currency": "CHF", "decimals": 2}])

@@ -2,11 +2,12 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, on_both_databases};
 use stanchion_web::auth::Scope;
 
 use super::bulk::{entries, open_markets};
-use crate::history::Shop;
-use crate::world::{Fetch as _, each};
+use crate::shop::Shop;
+use crate::world::each;
 
 on_both_databases! {
     an_export_has_only_own_prices_and_can_be_imported_again
@@ -47,7 +48,7 @@ async fn an_export_has_only_own_prices_and_can_be_imported_again(shop: Shop) {
     assert_eq!(outdated[0]["reason"]["invalid"][0]["pointer"], "/version");
 
     let reader = shop.world.key(&[Scope::CatalogRead]).await;
-    let public = shop.world.get_as(&reader, EXPORT).read_text().await;
+    let public = shop.get_as(&reader, EXPORT).read_text().await;
     assert!(
         public.contains("20.00") && !public.contains(":kw"),
         "{public}"

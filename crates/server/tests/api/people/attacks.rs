@@ -5,14 +5,15 @@ use std::cell::Cell;
 use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder};
 use serde_json::json;
-use stanchion_testkit::{assert_contains, assert_lacks, eventually};
+use stanchion_testkit::{Fetch as _, Pending as _, assert_contains, assert_lacks, eventually};
 use stanchion_web::Secret;
 use stanchion_web::auth::ApiKey;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use super::shop::{PASSWORD, Shop};
-use crate::world::{Fetch as _, FromWorld as _, Pending as _, SOON, World, header};
+use super::shop::PASSWORD;
+use crate::shop::Shop;
+use crate::world::{SOON, World, header};
 
 /// Starts a server behind a proxy, with an API that every origin may call.
 async fn start() -> Shop {
@@ -20,7 +21,7 @@ async fn start() -> Shop {
         http.trusted_proxies = vec!["127.0.0.1/32".parse().unwrap()];
         http.cors_origins = vec!["*".to_owned()];
     });
-    Shop::from_world(world.await).await
+    Shop::new(world.await).await
 }
 
 async fn status_from(host: u8, request: RequestBuilder) -> u16 {
@@ -37,9 +38,7 @@ async fn a_failed_sign_in_does_not_reveal_whether_the_account_exists() {
     shop.join("ann", "owner").await;
     shop.invite(&shop.key, "invited", "editor").created().await;
     let removed = shop.join("removed", "editor").await;
-    shop.world
-        .request(Method::DELETE, &removed.path)
-        .bearer_auth(&shop.key)
+    shop.request(Method::DELETE, &removed.path)
         .fetch()
         .ok()
         .await;
@@ -148,8 +147,8 @@ async fn a_stored_limit_with_the_same_name_does_not_affect_sign_ins() {
     let tiny = json!({"rate": {"tokens": 1, "period_seconds": 3_600}, "burst": 1});
     for (suffix, status) in [("", 201), ("/override?key=203.0.113.1", 204)] {
         let path = format!("/v1/limits/stanchion.sign-in.network{suffix}");
-        let put = shop.world.request(Method::PUT, &path);
-        let response = put.bearer_auth(&shop.key).json(&tiny).fetch().await;
+        let put = shop.request(Method::PUT, &path);
+        let response = put.json(&tiny).fetch().await;
         assert_eq!(response.status().as_u16(), status);
     }
     assert_eq!(status_from(1, shop.sign_in("ann", "typo")).await, 401);
@@ -161,9 +160,9 @@ async fn no_other_origin_can_use_a_session() {
     let shop = start().await;
     let ann = shop.join("ann", "owner").await;
     let other = shop.join("ed", "editor").await;
-    let bare = || shop.world.get("/v1/people");
+    let bare = || shop.visit("/v1/people");
     let from = |site: &str| {
-        shop.request(&ann, Method::GET, "/v1/people")
+        shop.in_browser(&ann, Method::GET, "/v1/people")
             .header("sec-fetch-site", site)
     };
     let as_key = ApiKey {
@@ -205,8 +204,7 @@ async fn no_other_origin_can_use_a_session() {
     assert_eq!(by_script.status().await, 403);
     let body = json!({"email": "ann@shop.example", "password": PASSWORD});
     let by_form = shop
-        .world
-        .request(Method::POST, "/v1/session")
+        .anonymous(Method::POST, "/v1/session")
         .header("content-type", "text/plain");
     assert_eq!(by_form.body(body.to_string()).status().await, 415);
 }
@@ -218,13 +216,12 @@ async fn a_shared_cache_gets_nothing_that_a_cookie_has_unlocked() {
     let (draft, _) = shop.world.product(&shop.key, "LAMP", "draft").await;
     let draft = format!("/v1/products/{}", draft["slug"].as_str().unwrap());
     for path in [draft.as_str(), "/v1/products", "/v1/categories"] {
-        let response = shop.request(&ann, Method::GET, path).fetch().await;
+        let response = shop.in_browser(&ann, Method::GET, path).fetch().await;
         assert_eq!(response.status(), 200, "{path}");
         assert_contains(&header(&response, "cache-control"), "private");
     }
     assert_eq!(
-        shop.world
-            .get(&draft)
+        shop.visit(&draft)
             .header("cookie", &ann.cookies)
             .status()
             .await,
@@ -263,7 +260,7 @@ async fn cookies_are_hidden_from_scripts_and_secure_outside_loopback() {
 #[tokio::test]
 async fn a_stalled_sign_in_takes_no_permit_from_other_requests() {
     let world = World::with_http(|http| http.max_in_flight = 1).await;
-    let shop = Shop::from_world(world).await;
+    let shop = Shop::new(world).await;
     let head = "POST /v1/session HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n\
         content-length: 9\r\nexpect: 100-continue\r\n\r\n";
     let mut stalled = TcpStream::connect(shop.world.address).await.unwrap();

@@ -2,10 +2,12 @@
 
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use super::shop::{PASSWORD, Shop};
-use crate::world::{Fetch as _, Pending as _, each};
+use super::shop::PASSWORD;
+use crate::shop::Shop;
+use crate::world::each;
 
 on_both_databases! {
     someone_whose_link_has_expired_can_be_invited_again
@@ -14,7 +16,7 @@ on_both_databases! {
 }
 
 fn look_up(shop: &Shop, link: &Value) -> RequestBuilder {
-    let request = shop.world.request(Method::POST, "/v1/password/lookup");
+    let request = shop.anonymous(Method::POST, "/v1/password/lookup");
     request.json(&json!({"token": link["token"]}))
 }
 
@@ -31,12 +33,7 @@ async fn someone_whose_link_has_expired_can_be_invited_again(shop: Shop) {
 
     shop.pass_hours(24).await;
     let second = shop.invite(&shop.key, "Ed", "editor").created().await;
-    let people = shop
-        .world
-        .get_as(&shop.key, "/v1/people")
-        .fetch()
-        .ok()
-        .await;
+    let people = shop.get("/v1/people").await;
     assert_eq!(people["items"], json!([second["person"]]));
     assert_eq!(second["person"]["id"], first["person"]["id"]);
     assert_eq!(second["person"]["name"], "Ed");
@@ -62,12 +59,7 @@ async fn inviting_again_needs_the_scopes_of_the_former_role(shop: Shop) {
     shop.invite(&narrow, "ann", "editor")
         .refused(403, "forbidden")
         .await;
-    let people = shop
-        .world
-        .get_as(&shop.key, "/v1/people")
-        .fetch()
-        .ok()
-        .await;
+    let people = shop.get("/v1/people").await;
     assert_eq!(each(&people["items"], "/role"), json!(["owner"]));
 }
 

@@ -7,15 +7,16 @@ use std::collections::HashMap;
 use reqwest::{Method, RequestBuilder, Response};
 use serde_json::{Value, json};
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{
+    DatabaseKind, Fetch as _, Fixture, Pending as _, assert_contains, id_of, on_both_databases,
+};
 use stanchion_web::auth::Scope;
 use stanchion_web::people::{People, SignInMethods};
 
-use super::shop::{Browser, PASSWORD, Shop, person};
+use super::shop::{Browser, PASSWORD, person};
+use crate::shop::Shop;
 use crate::tokens::{Signer, base64_url, now};
-use crate::world::{
-    Fetch as _, FromWorld, Options, Pending as _, World, each, header, id_of, merged,
-};
+use crate::world::{Options, World, each, header, merged};
 use provider::{Provider, parameters};
 
 on_both_databases! {
@@ -39,15 +40,9 @@ struct Company {
     _database: World,
 }
 
-impl FromWorld for Company {
-    async fn from_world(database: World) -> Self {
-        let provider = Provider::start().await;
-        Self {
-            shop: server(&database, &provider, true, "").await,
-            without_passwords: server(&database, &provider, false, "").await,
-            provider,
-            _database: database,
-        }
+impl Fixture for Company {
+    async fn on(kind: DatabaseKind) -> Self {
+        Self::new(World::on(kind).await).await
     }
 }
 
@@ -67,7 +62,7 @@ async fn server(database: &World, provider: &Provider, passwords: bool, more: &s
         ..Options::default()
     };
     options.auth.passwords = passwords;
-    Shop::from_world(World::over(&database.store.config().url, options).await).await
+    Shop::new(World::over(&database.store.config().url, options).await).await
 }
 
 /// A sign-in that a browser has begun.
@@ -78,8 +73,7 @@ struct Flow {
 
 impl Flow {
     fn request(shop: &Shop) -> RequestBuilder {
-        shop.world
-            .request(Method::POST, "/v1/oidc/start")
+        shop.anonymous(Method::POST, "/v1/oidc/start")
             .json(&json!({"reauthenticate": false}))
     }
 
@@ -98,8 +92,7 @@ impl Flow {
     }
 
     async fn finish(&self, shop: &Shop, body: &Value) -> Response {
-        shop.world
-            .request(Method::POST, "/v1/oidc/session")
+        shop.anonymous(Method::POST, "/v1/oidc/session")
             .header("cookie", &self.cookie)
             .json(body)
             .fetch()
@@ -113,6 +106,16 @@ fn account(name: &str, groups: &[&str]) -> Value {
 }
 
 impl Company {
+    async fn new(database: World) -> Self {
+        let provider = Provider::start().await;
+        Self {
+            shop: server(&database, &provider, true, "").await,
+            without_passwords: server(&database, &provider, false, "").await,
+            provider,
+            _database: database,
+        }
+    }
+
     fn claims(&self, flow: &Flow, account: &Value) -> Value {
         let claims = json!({"iss": self.provider.issuer, "aud": "stanchion", "exp": now() + 600, "auth_time": now(), "nonce": flow.query["nonce"]});
         merged(claims, account)
@@ -157,7 +160,7 @@ impl Company {
 
     async fn link(&self, browser: &Browser, account: &Value) -> Response {
         let (flow, body) = self.authenticate(account).await;
-        let request = self.shop.request(browser, Method::POST, "/v1/oidc/link");
+        let request = self.shop.in_browser(browser, Method::POST, "/v1/oidc/link");
         request
             .header("cookie", flow.cookie)
             .json(&body)
@@ -166,10 +169,7 @@ impl Company {
     }
 
     fn as_admin(&self, method: Method, path: &str) -> RequestBuilder {
-        self.shop
-            .world
-            .request(method, path)
-            .bearer_auth(&self.shop.key)
+        self.shop.request(method, path)
     }
 
     /// Returns a link as `stanchion people sign-in-link` does.
@@ -270,7 +270,7 @@ async fn a_role_follows_its_group_at_each_sign_in(company: Company) {
     let owner = company
         .browser(&account("max", &["editors", "admins"]))
         .await;
-    let people = |browser| shop.request(browser, Method::GET, "/v1/people").status();
+    let people = |browser| shop.in_browser(browser, Method::GET, "/v1/people").status();
     assert_eq!(people(&owner).await, 200);
     let editor = company.browser(&account("max", &["editors"])).await;
     assert_eq!(editor.path, owner.path);
@@ -310,7 +310,7 @@ async fn the_audit_log_follows_a_member_and_an_invited_person(company: Company) 
     assert_forbidden(company.sign_in(&account("max", &[])), "no access").await;
     let ed = shop.join("ed", "editor").await;
     company.link(&ed, &account("ed", &[])).ok().await;
-    shop.request(&ed, Method::DELETE, "/v1/session")
+    shop.in_browser(&ed, Method::DELETE, "/v1/session")
         .status()
         .await;
     for role in ["owner", "owner"] {
@@ -390,24 +390,20 @@ async fn a_members_session_is_short_and_their_keys_manage_nothing(company: Compa
     for (browser, name, expected) in [(&invited, "a", 201), (&member, "b", 403)] {
         let body = json!({"name": "script", "scopes": Scope::ALL.map(Scope::as_str)});
         let created = shop
-            .request(browser, Method::POST, "/v1/keys")
+            .in_browser(browser, Method::POST, "/v1/keys")
             .json(&body)
             .fetch()
             .created()
             .await;
         let key = created["key"].as_str().unwrap();
-        assert_eq!(shop.world.get_as(key, "/v1/locations").status().await, 200);
+        assert_eq!(shop.get_as(key, "/v1/locations").status().await, 200);
         assert_eq!(shop.invite(key, name, "owner").await.status(), expected);
         assert_eq!(
-            shop.world
-                .post_as(key, "/v1/keys")
-                .json(&body)
-                .status()
-                .await,
+            shop.post_as(key, "/v1/keys").json(&body).status().await,
             expected
         );
         assert_eq!(
-            shop.request(browser, Method::POST, "/v1/session/extend")
+            shop.in_browser(browser, Method::POST, "/v1/session/extend")
                 .status()
                 .await,
             204
@@ -450,8 +446,7 @@ async fn a_new_password_or_a_reset_unlinks_a_thiefs_account(company: Company) {
     company.link(&ed, &thief).ok().await;
     let change = json!({"email": "ed@shop.example", "password": PASSWORD, "new_password": "walnut comet harbor"});
     let ed = Browser::new(
-        shop.world
-            .request(Method::POST, "/v1/session")
+        shop.anonymous(Method::POST, "/v1/session")
             .json(&change)
             .fetch()
             .await,
@@ -480,7 +475,7 @@ async fn only_a_recent_authentication_at_the_provider_grants_access(company: Com
     let shop = &company.shop;
     let since = |time: Value| merged(account("max", &["admins"]), &json!({"auth_time": time}));
     let invite = |browser: &Browser, name| {
-        shop.request(browser, Method::POST, "/v1/people")
+        shop.in_browser(browser, Method::POST, "/v1/people")
             .json(&person(name, "viewer"))
             .fetch()
     };
@@ -519,8 +514,7 @@ async fn without_passwords_only_the_command_line_bridges_an_outage(company: Comp
     let invitation = shop.invite(&shop.key, "bob", "owner").created().await;
     assert_forbidden(shop.use_link(&invitation, PASSWORD), "turned off").await;
     let open = |link: &Value| {
-        shop.world
-            .request(Method::POST, "/v1/session/link")
+        shop.anonymous(Method::POST, "/v1/session/link")
             .json(&json!({"token": link["token"]}))
             .fetch()
     };
@@ -556,7 +550,7 @@ async fn without_passwords_only_the_command_line_bridges_an_outage(company: Comp
 
 #[tokio::test]
 async fn a_forged_token_or_that_of_another_client_is_refused() {
-    let company = Company::from_world(World::start().await).await;
+    let company = Company::on(DatabaseKind::Sqlite).await;
     let max = account("max", &["admins"]);
     let flow = Flow::begin(&company.shop).await;
     let claims = company.claims(&flow, &max);
@@ -589,7 +583,7 @@ async fn a_forged_token_or_that_of_another_client_is_refused() {
 
 #[tokio::test]
 async fn invented_codes_are_limited_and_do_not_lock_out_a_known_browser() {
-    let company = Company::from_world(World::start().await).await;
+    let company = Company::on(DatabaseKind::Sqlite).await;
     let shop = &company.shop;
     let max = account("max", &["editors"]);
     let known = company.browser(&max).await;
@@ -607,7 +601,7 @@ async fn invented_codes_are_limited_and_do_not_lock_out_a_known_browser() {
 
 #[tokio::test]
 async fn a_response_works_only_in_the_browser_that_has_asked_for_it() {
-    let company = Company::from_world(World::start().await).await;
+    let company = Company::on(DatabaseKind::Sqlite).await;
     let shop = &company.shop;
     let (attacker, response) = company.authenticate(&account("max", &["editors"])).await;
     let victim = Flow::begin(shop).await;
@@ -616,8 +610,7 @@ async fn a_response_works_only_in_the_browser_that_has_asked_for_it() {
         assert_forbidden(victim.finish(shop, body), "start again").await;
     }
     let finish = || {
-        shop.world
-            .request(Method::POST, "/v1/oidc/session")
+        shop.anonymous(Method::POST, "/v1/oidc/session")
             .json(&response)
     };
     assert_forbidden(finish().fetch(), "start again").await;
@@ -645,7 +638,7 @@ async fn a_response_works_only_in_the_browser_that_has_asked_for_it() {
 
 #[tokio::test]
 async fn missing_claims_come_only_from_the_same_accounts_userinfo() {
-    let company = Company::from_world(World::start().await).await;
+    let company = Company::on(DatabaseKind::Sqlite).await;
     let bare = json!({"sub": "id-of-max"});
     company
         .provider
@@ -674,7 +667,7 @@ async fn missing_claims_come_only_from_the_same_accounts_userinfo() {
 
 #[tokio::test]
 async fn an_unsafe_discovery_document_is_refused_until_it_is_repaired() {
-    let company = Company::from_world(World::start().await).await;
+    let company = Company::on(DatabaseKind::Sqlite).await;
     for (field, value) in [
         ("issuer", "https://evil.example"),
         ("authorization_endpoint", "javascript:alert(1)"),
@@ -702,7 +695,7 @@ async fn an_unsafe_discovery_document_is_refused_until_it_is_repaired() {
 
 #[tokio::test]
 async fn the_demos_key_cannot_link_an_account() {
-    let company = Company::from_world(World::start().await).await;
+    let company = Company::on(DatabaseKind::Sqlite).await;
     let shop = &company.shop;
     let link = shop
         .invite(&shop.temporary_key().await, "max", "owner")

@@ -2,9 +2,11 @@
 
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 
-use super::shop::{Browser, PASSWORD, Shop};
-use crate::world::{Fetch as _, Pending as _, each, id_of};
+use super::shop::{Browser, PASSWORD};
+use crate::shop::Shop;
+use crate::world::each;
 
 on_both_databases! {
     a_person_lists_only_their_own_valid_sessions
@@ -19,13 +21,13 @@ async fn sign_in(shop: &Shop, user_agent: &str) -> Browser {
 }
 
 async fn list(shop: &Shop, browser: &Browser) -> Value {
-    let request = shop.request(browser, Method::GET, "/v1/sessions");
+    let request = shop.in_browser(browser, Method::GET, "/v1/sessions");
     request.fetch().ok().await["items"].clone()
 }
 
 fn end(shop: &Shop, browser: &Browser, session: &Value) -> RequestBuilder {
     let path = format!("/v1/sessions/{}", id_of(session));
-    shop.request(browser, Method::DELETE, &path)
+    shop.in_browser(browser, Method::DELETE, &path)
 }
 
 async fn a_person_lists_only_their_own_valid_sessions(shop: Shop) {
@@ -46,7 +48,7 @@ async fn a_person_lists_only_their_own_valid_sessions(shop: Shop) {
     let secret_id = phone.authorization.strip_prefix("Session ").unwrap();
     assert!(!sessions.to_string().contains(secret_id));
 
-    let with_key = shop.world.get_as(&shop.key, "/v1/sessions");
+    let with_key = shop.request(Method::GET, "/v1/sessions");
     with_key.fetch().refused(404, "not-found").await;
 }
 

@@ -5,18 +5,13 @@ use std::time::Duration;
 use reqwest::{Method, RequestBuilder, Response};
 use serde_json::{Value, json};
 use stanchion_store::query::Query;
+use stanchion_testkit::{Fetch as _, Pending as _, id_of};
 use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::NewKey;
 
-use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of};
+use crate::shop::Shop;
 
 pub(super) const PASSWORD: &str = "tulip gravel ferry";
-
-pub(super) struct Shop {
-    pub(super) world: World,
-    /// An API key with all scopes.
-    pub(super) key: String,
-}
 
 /// What a browser keeps after signing in.
 pub(super) struct Browser {
@@ -40,13 +35,6 @@ impl Browser {
             cookies,
             path: format!("/v1/people/{}", id_of(&session["person"])),
         }
-    }
-}
-
-impl FromWorld for Shop {
-    async fn from_world(world: World) -> Self {
-        let key = world.key(&Scope::ALL).await;
-        Self { world, key }
     }
 }
 
@@ -74,8 +62,7 @@ impl Shop {
     }
 
     pub(super) async fn invite(&self, key: &str, name: &str, role: &str) -> Response {
-        self.world
-            .post_as(key, "/v1/people")
+        self.post_as(key, "/v1/people")
             .json(&person(name, role))
             .fetch()
             .await
@@ -83,8 +70,7 @@ impl Shop {
 
     pub(super) async fn use_link(&self, link: &Value, password: &str) -> Response {
         let body = json!({"token": link["token"], "new_password": password});
-        self.world
-            .request(Method::POST, "/v1/password")
+        self.anonymous(Method::POST, "/v1/password")
             .json(&body)
             .fetch()
             .await
@@ -98,19 +84,23 @@ impl Shop {
 
     pub(super) fn sign_in(&self, name: &str, password: &str) -> RequestBuilder {
         let body = json!({"email": format!("{name}@shop.example"), "password": password});
-        self.world.request(Method::POST, "/v1/session").json(&body)
+        self.anonymous(Method::POST, "/v1/session").json(&body)
     }
 
-    pub(super) fn request(&self, browser: &Browser, method: Method, path: &str) -> RequestBuilder {
-        self.world
-            .request(method, path)
+    pub(super) fn in_browser(
+        &self,
+        browser: &Browser,
+        method: Method,
+        path: &str,
+    ) -> RequestBuilder {
+        self.anonymous(method, path)
             .header("authorization", &browser.authorization)
             .header("cookie", &browser.cookies)
     }
 
     pub(super) async fn is_signed_in(&self, browser: &Browser) -> bool {
         match self
-            .request(browser, Method::GET, "/v1/locations")
+            .in_browser(browser, Method::GET, "/v1/locations")
             .status()
             .await
             .as_u16()

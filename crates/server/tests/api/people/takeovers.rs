@@ -3,10 +3,11 @@
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
 use stanchion_store::query::Query;
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::{ApiKey, Scope};
 
-use super::shop::{Browser, PASSWORD, Shop, person};
-use crate::world::{Fetch as _, Pending as _, id_of};
+use super::shop::{Browser, PASSWORD, person};
+use crate::shop::Shop;
 
 const NEW_PASSWORD: &str = "walnut comet harbor";
 
@@ -36,10 +37,10 @@ struct Kept {
 
 impl Kept {
     async fn by(shop: &Shop, owner: &Browser, friend: &str) -> Self {
-        let first = shop.request(owner, Method::POST, "/v1/keys");
+        let first = shop.in_browser(owner, Method::POST, "/v1/keys");
         let mut keys = vec![secret(&first.json(&all_scopes()).fetch().created().await)];
         for parent in 0..2 {
-            let child = shop.world.post_as(&keys[parent], "/v1/keys");
+            let child = shop.post_as(&keys[parent], "/v1/keys");
             keys.push(secret(&child.json(&all_scopes()).fetch().created().await));
         }
         let invitation = shop.invite(&keys[2], friend, "owner").created().await;
@@ -92,14 +93,11 @@ fn grants(
 fn change_password(shop: &Shop, name: &str) -> RequestBuilder {
     let email = format!("{name}@shop.example");
     let body = json!({"email": email, "password": PASSWORD, "new_password": NEW_PASSWORD});
-    shop.world.request(Method::POST, "/v1/session").json(&body)
+    shop.anonymous(Method::POST, "/v1/session").json(&body)
 }
 
 async fn set_role(shop: &Shop, person: &Browser, role: &str) {
-    let update = shop
-        .world
-        .request(Method::PATCH, &person.path)
-        .bearer_auth(&shop.key);
+    let update = shop.request(Method::PATCH, &person.path);
     update.json(&json!({"role": role})).fetch().ok().await;
 }
 
@@ -112,7 +110,7 @@ async fn keys_manage_nothing_after_their_owner_has_lost_authority(shop: Shop) {
         let kept = Kept::by(&shop, &max, &format!("friend-of-{event}")).await;
         match event {
             "removed" => {
-                shop.request(&ann, Method::DELETE, &max.path)
+                shop.in_browser(&ann, Method::DELETE, &max.path)
                     .fetch()
                     .ok()
                     .await;
@@ -129,7 +127,7 @@ async fn keys_manage_nothing_after_their_owner_has_lost_authority(shop: Shop) {
             }
             _ => {
                 let reset =
-                    shop.request(&ann, Method::POST, &format!("{}/password-link", max.path));
+                    shop.in_browser(&ann, Method::POST, &format!("{}/password-link", max.path));
                 let link = reset.fetch().created().await;
                 shop.use_link(&link, NEW_PASSWORD).created().await;
             }
@@ -137,7 +135,7 @@ async fn keys_manage_nothing_after_their_owner_has_lost_authority(shop: Shop) {
         kept.assert_only_sells(&shop, &ann).await;
     }
     // Neither a new name nor another sign-in changes anything.
-    let rename = shop.request(&ann, Method::PATCH, &ann.path);
+    let rename = shop.in_browser(&ann, Method::PATCH, &ann.path);
     rename
         .json(&json!({"name": "Anna", "role": "owner"}))
         .fetch()
@@ -194,10 +192,7 @@ async fn a_key_can_reset_the_password_of_its_own_creator(shop: Shop) {
     shop.join("ann", "owner").await;
     let max = shop.join("max", "owner").await;
     let kept = Kept::by(&shop, &max, "friend").await;
-    let reset = || {
-        shop.world
-            .post_as(&kept.keys[0], &format!("{}/password-link", max.path))
-    };
+    let reset = || shop.post_as(&kept.keys[0], &format!("{}/password-link", max.path));
     let link = reset().fetch().created().await;
     shop.use_link(&link, NEW_PASSWORD).created().await;
     reset().fetch().refused(403, "forbidden").await;
@@ -208,7 +203,7 @@ async fn no_key_slips_past_a_new_password(shop: Shop) {
     let thief = async || {
         let mut last = None;
         loop {
-            let create = shop.request(&stolen, Method::POST, "/v1/keys");
+            let create = shop.in_browser(&stolen, Method::POST, "/v1/keys");
             let response = create.json(&all_scopes()).fetch().await;
             if response.status() == 401 {
                 return last;
@@ -236,9 +231,9 @@ async fn an_old_session_needs_the_password_to_grant_access(shop: Shop) {
     let borrowed = shop.join("ann", "owner").await;
     let ed = shop.join("ed", "editor").await;
     shop.pass_hours(1).await;
-    let extend = shop.request(&borrowed, Method::POST, "/v1/session/extend");
+    let extend = shop.in_browser(&borrowed, Method::POST, "/v1/session/extend");
     assert_eq!(extend.status().await, 204);
-    for request in grants(&ed, |method, path| shop.request(&borrowed, method, path)) {
+    for request in grants(&ed, |method, path| shop.in_browser(&borrowed, method, path)) {
         request
             .fetch()
             .refused(403, "reauthentication-required")
@@ -247,12 +242,12 @@ async fn an_old_session_needs_the_password_to_grant_access(shop: Shop) {
     let leaked = shop.world.key(&[Scope::StockWrite]).await;
     let revoke = format!("/v1/keys/{}", leaked.parse::<ApiKey>().unwrap().id);
     assert_eq!(
-        shop.request(&borrowed, Method::DELETE, &revoke)
+        shop.in_browser(&borrowed, Method::DELETE, &revoke)
             .status()
             .await,
         204
     );
-    shop.request(&borrowed, Method::GET, "/v1/people")
+    shop.in_browser(&borrowed, Method::GET, "/v1/people")
         .fetch()
         .ok()
         .await;
@@ -260,13 +255,13 @@ async fn an_old_session_needs_the_password_to_grant_access(shop: Shop) {
     let ann = Browser::new(shop.sign_in("ann", PASSWORD).fetch().await).await;
     // A password in one browser does nothing for another.
     let create = shop
-        .request(&borrowed, Method::POST, "/v1/keys")
+        .in_browser(&borrowed, Method::POST, "/v1/keys")
         .json(&all_scopes());
     create
         .fetch()
         .refused(403, "reauthentication-required")
         .await;
-    for request in grants(&ed, |method, path| shop.request(&ann, method, path)) {
+    for request in grants(&ed, |method, path| shop.in_browser(&ann, method, path)) {
         let status = request.status().await;
         assert!(status.is_success(), "{status}");
     }
@@ -287,7 +282,7 @@ async fn signing_in_ends_the_session_of_the_same_browser(shop: Shop) {
 
     // So does a colleague who accepts an invitation in that browser.
     let link = shop.invite(&shop.key, "ed", "editor").created().await;
-    let accept = shop.request(&second, Method::POST, "/v1/password");
+    let accept = shop.in_browser(&second, Method::POST, "/v1/password");
     let body = json!({"token": link["token"], "new_password": PASSWORD});
     let session = accept.json(&body).fetch().created().await;
     assert_eq!(id_of(&session["person"]), id_of(&link["person"]));

@@ -2,12 +2,13 @@
 
 use reqwest::{Method, RequestBuilder, StatusCode};
 use serde_json::{Value, json};
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{Fetch as _, Pending as _, assert_contains, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use super::shop::{Browser, Shop};
+use super::shop::Browser;
 use crate::history::undoing;
-use crate::world::{Fetch as _, Pending as _, id_of, merged, product};
+use crate::shop::Shop;
+use crate::world::{merged, product};
 
 on_both_databases! {
     no_edit_of_an_editor_stops_tracking_a_variant
@@ -24,22 +25,18 @@ on_both_databases! {
 async fn create(shop: &Shop, sku: &str, fields: Value) -> Value {
     let mut body = merged(product(sku, "active"), &fields);
     body["slug"] = json!(sku);
-    let request = shop.world.post_as(&shop.key, "/v1/products").json(&body);
-    request.fetch().created().await["variants"][0].clone()
+    shop.create_product(body).await["variants"][0].clone()
 }
 
 fn patch(shop: &Shop, browser: &Browser, path: &str, body: &Value) -> RequestBuilder {
-    shop.request(browser, Method::PATCH, path)
+    shop.in_browser(browser, Method::PATCH, path)
         .header("if-match", "*")
         .json(body)
 }
 
 async fn sells_without_limit(shop: &Shop, sku: &str) -> bool {
     let cart = json!({"lines": [{"sku": sku, "quantity": 1000}]});
-    let request = shop
-        .world
-        .post_as(&shop.key, "/v1/reservations")
-        .json(&cart);
+    let request = shop.request(Method::POST, "/v1/reservations").json(&cart);
     match request.status().await.as_u16() {
         201 => true,
         409 => false,
@@ -51,13 +48,14 @@ async fn sells_without_limit(shop: &Shop, sku: &str) -> bool {
 async fn sell_out(shop: &Shop, sku: &str) {
     let path = format!("/v1/stock/{sku}/adjustments");
     for delta in [1, -1] {
-        let adjustment = shop.world.post_as(&shop.key, &path);
-        adjustment.json(&json!({"delta": delta})).fetch().ok().await;
+        shop.send(Method::POST, &path, json!({"delta": delta}))
+            .ok()
+            .await;
     }
 }
 
 async fn delete(shop: &Shop, browser: &Browser, slug: &str) {
-    let request = shop.request(browser, Method::DELETE, &format!("/v1/products/{slug}"));
+    let request = shop.in_browser(browser, Method::DELETE, &format!("/v1/products/{slug}"));
     assert_eq!(request.header("if-match", "*").status().await, 204);
 }
 
@@ -78,14 +76,14 @@ async fn assert_forbidden(attempts: impl IntoIterator<Item = RequestBuilder>) {
 /// Checks that both a dry run and an import refuse to stop tracking a SKU.
 async fn assert_import_is_rejected(shop: &Shop, browser: &Browser, file: &str, sku: &str) {
     for path in ["/v1/catalog/import?dry_run=true", "/v1/catalog/import"] {
-        let import = shop.request(browser, Method::POST, path);
+        let import = shop.in_browser(browser, Method::POST, path);
         let report = import.body(file.to_owned()).read_text().await;
         assert_contains(&report, &format!("would stop tracking the stock of {sku}"));
     }
 }
 
 async fn undo_of_last_action(shop: &Shop) -> Value {
-    let actions = shop.world.get_as(&shop.key, "/v1/actions");
+    let actions = shop.request(Method::GET, "/v1/actions");
     undoing(&actions.fetch().ok().await["items"][0])
 }
 
@@ -98,15 +96,15 @@ async fn run(shop: &Shop, start: RequestBuilder, action: &Value) -> Value {
         .await;
     while shop.world.products.continue_actions().await.unwrap() {}
     let path = format!("/v1/actions/{}/skipped", id_of(&started));
-    shop.world.get_as(&shop.key, &path).fetch().ok().await["items"].clone()
+    shop.get(&path).await["items"].clone()
 }
 
 async fn assert_undo_is_skipped(shop: &Shop, browser: &Browser, undo: &Value) {
-    let preview = shop.request(browser, Method::POST, "/v1/actions/preview");
+    let preview = shop.in_browser(browser, Method::POST, "/v1/actions/preview");
     let preview = preview.json(undo).fetch().ok().await;
     let skips = run(
         shop,
-        shop.request(browser, Method::POST, "/v1/actions"),
+        shop.in_browser(browser, Method::POST, "/v1/actions"),
         undo,
     )
     .await;
@@ -130,7 +128,7 @@ async fn no_edit_of_an_editor_stops_tracking_a_variant(shop: Shop) {
     let variant = format!("/v1/variants/{}", id_of(&lamp));
     let successor = json!({"sku": "lamp", "regular_price": 1, "track_stock": false});
     let replace = |path: &str, body: &Value| {
-        shop.request(&ed, Method::PUT, path)
+        shop.in_browser(&ed, Method::PUT, path)
             .header("if-match", "*")
             .json(body)
     };
@@ -190,7 +188,7 @@ async fn no_import_of_an_editor_stops_tracking_a_variant(shop: Shop) {
     assert!(!sells_without_limit(&shop, "lamp").await);
 
     let key = shop.world.key(&[Scope::CatalogWrite]).await;
-    let with_key = shop.world.post_as(&key, "/v1/catalog/import");
+    let with_key = shop.post_as(&key, "/v1/catalog/import");
     let report = with_key.body(sheet).read_text().await;
     assert!(sells_without_limit(&shop, "lamp").await, "{report}");
 }
@@ -209,7 +207,7 @@ async fn no_undo_of_an_editor_stops_tracking_a_variant(shop: Shop) {
 
     let key = shop.world.key(&[Scope::CatalogWrite]).await;
     assert_eq!(
-        run(&shop, shop.world.post_as(&key, "/v1/actions"), &undo).await,
+        run(&shop, shop.post_as(&key, "/v1/actions"), &undo).await,
         json!([])
     );
     assert!(sells_without_limit(&shop, "lamp").await);
@@ -227,7 +225,10 @@ async fn an_editor_cannot_reuse_a_sold_out_sku_without_a_limit(shop: Shop) {
     let rename = patch(&shop, &ed, "/v1/products/vase", &json!({"sku": "old"}));
     rename.fetch().ok().await;
 
-    let post = |body: &Value| shop.request(&ed, Method::POST, "/v1/products").json(body);
+    let post = |body: &Value| {
+        shop.in_browser(&ed, Method::POST, "/v1/products")
+            .json(body)
+    };
     let edit = |body: Value| patch(&shop, &ed, "/v1/products/manual", &body);
     for sku in ["lamp", "vase"] {
         let untracked = merged(product(sku, "active"), &off);
@@ -248,7 +249,7 @@ async fn an_editor_cannot_reuse_a_sold_out_sku_without_a_limit(shop: Shop) {
     post(&product("lamp", "active")).fetch().created().await;
     assert!(!sells_without_limit(&shop, "lamp").await);
     let key = shop.world.key(&[Scope::CatalogWrite]).await;
-    let with_key = shop.world.post_as(&key, "/v1/products");
+    let with_key = shop.post_as(&key, "/v1/products");
     let untracked = merged(product("vase", "active"), &off);
     with_key.json(&untracked).fetch().created().await;
     assert!(sells_without_limit(&shop, "vase").await);
@@ -265,7 +266,7 @@ async fn an_editor_cannot_restore_an_untracked_variant_at_a_sold_out_sku(shop: S
     assert_undo_is_skipped(&shop, &ed, &restore).await;
 
     let manager = shop.join("mia", "manager").await;
-    let start = shop.request(&manager, Method::POST, "/v1/actions");
+    let start = shop.in_browser(&manager, Method::POST, "/v1/actions");
     assert_eq!(run(&shop, start, &restore).await, json!([]));
     assert!(sells_without_limit(&shop, "lamp").await);
 }
@@ -313,12 +314,12 @@ async fn an_editor_deletes_and_restores_untracked_variants(shop: Shop) {
     create(&shop, "lamp", json!({})).await;
     let ed = shop.join("ed", "editor").await;
     let import = async |file: String| {
-        let request = shop.request(&ed, Method::POST, "/v1/catalog/import");
+        let request = shop.in_browser(&ed, Method::POST, "/v1/catalog/import");
         request.body(file).read_text().await
     };
     let fields = json!({"slug": "manual", "track_stock": false});
     let manual = merged(product("manual", "active"), &fields);
-    let post = shop.request(&ed, Method::POST, "/v1/products");
+    let post = shop.in_browser(&ed, Method::POST, "/v1/products");
     post.json(&manual).fetch().created().await;
     for sku in ["guide", "manual"] {
         let rename = patch(&shop, &ed, "/v1/products/manual", &json!({"sku": sku}));
@@ -326,7 +327,7 @@ async fn an_editor_deletes_and_restores_untracked_variants(shop: Shop) {
     }
     delete(&shop, &ed, "manual").await;
     let restore = undo_of_last_action(&shop).await;
-    let start = shop.request(&ed, Method::POST, "/v1/actions");
+    let start = shop.in_browser(&ed, Method::POST, "/v1/actions");
     assert_eq!(run(&shop, start, &restore).await, json!([]));
     delete(&shop, &ed, "manual").await;
     let report = import(manual.to_string()).await;

@@ -7,24 +7,26 @@ use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
 use stanchion_store::feed::{Change, Kind, append};
 use stanchion_storefront::CatalogCache;
-use stanchion_testkit::{Postgres, PostgresOptions, assert_contains, eventually};
+use stanchion_testkit::{
+    Fetch as _, Postgres, PostgresOptions, assert_contains, eventually, problem,
+};
 use stanchion_web::auth::Scope;
 
-use super::{Shop, cache_status, status_of};
-use crate::world::{Fetch as _, Options, SOON, World, problem, product};
+use super::{Cluster, cache_status, status_of};
+use crate::world::{Options, SOON, World, migrated_postgres, product};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn only_the_readers_of_a_written_product_wait_for_a_slow_feed() {
-    let database = Postgres::shared().await.empty_database().await;
-    let shop = Shop::open(database.url()).await;
-    let server = &shop.servers[0];
-    shop.create("OTHER", json!({"slug": "other"})).await;
+    let database = migrated_postgres().await;
+    let cluster = Cluster::open(database.url()).await;
+    let server = &cluster.servers[0];
+    cluster.create("OTHER", json!({"slug": "other"})).await;
     let other = "/v1/products/other";
     let new = "/v1/products/new";
-    let list = || server.get_as(&shop.writer, "/v1/products").fetch();
-    for path in [other, &shop.path, new] {
-        server.get(path).fetch().await;
+    let list = || server.get_as(&cluster.writer, "/v1/products").fetch();
+    for path in [other, &cluster.path, new] {
+        server.visit(path).fetch().await;
     }
     list().await;
     // Only readers of the feed need this table.
@@ -32,12 +34,13 @@ async fn only_the_readers_of_a_written_product_wait_for_a_slow_feed() {
     let lock = sqlx::raw_sql("BEGIN; LOCK stanchion_store.feed_pruned");
     lock.execute(&mut holder).await.unwrap();
 
-    shop.patch(&shop.path, json!({"name": "Renamed", "slug": "new"}))
+    cluster
+        .patch(&cluster.path, json!({"name": "Renamed", "slug": "new"}))
         .await;
     // A write that had waited for the feed in vain would have made all slugs stale.
     assert_eq!(status_of(server, other).await, "stanchion; hit");
     assert_contains(&list().await.text().await.unwrap(), "Renamed");
-    let (by_id, by_slug) = tokio::join!(shop.name(0, &[]), server.get(new).read_json());
+    let (by_id, by_slug) = tokio::join!(cluster.name(0, &[]), server.visit(new).read_json());
     assert_eq!(by_id, "Renamed");
     assert_eq!(by_slug["name"], "Renamed");
 }
@@ -45,24 +48,24 @@ async fn only_the_readers_of_a_written_product_wait_for_a_slow_feed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_write_evicts_only_its_product_if_the_feed_cannot_be_read() {
-    let database = Postgres::shared().await.empty_database().await;
-    let shop = Shop::open(database.url()).await;
-    let server = &shop.servers[0];
-    let (other, _) = server.product(&shop.writer, "OTHER", "active").await;
+    let database = migrated_postgres().await;
+    let cluster = Cluster::open(database.url()).await;
+    let server = &cluster.servers[0];
+    let (other, _) = server.product(&cluster.writer, "OTHER", "active").await;
     let other = format!("/v1/products/{}", other["id"].as_str().unwrap());
-    for path in [&other, &shop.path, "/v1/products"] {
+    for path in [&other, &cluster.path, "/v1/products"] {
         status_of(server, path).await;
     }
     // Only readers of the feed need this table, so writes still commit.
     let break_feed = "ALTER TABLE stanchion_store.feed_pruned RENAME TO gone";
     database.psql(break_feed).await;
-    let write = |method, path| server.request(method, path).bearer_auth(&shop.writer);
+    let write = |method, path| server.request(method, path).bearer_auth(&cluster.writer);
 
-    shop.rename(0, "*", "Renamed").await;
+    cluster.rename(0, "*", "Renamed").await;
     assert_eq!(status_of(server, &other).await, "stanchion; hit");
-    assert_eq!(shop.name(0, &[]).await, "Renamed");
+    assert_eq!(cluster.name(0, &[]).await, "Renamed");
     let is_reloaded = || async {
-        let list = server.get("/v1/products").fetch().await;
+        let list = server.visit("/v1/products").fetch().await;
         let is_stale = cache_status(&list).ends_with("detail=stale");
         assert_eq!(list.text().await.unwrap().contains("Renamed"), !is_stale);
         !is_stale
@@ -72,9 +75,9 @@ async fn a_write_evicts_only_its_product_if_the_feed_cannot_be_read() {
     let create = write(Method::POST, "/v1/products").header("idempotency-key", "1");
     let create = create.json(&product("NEW", "active"));
     assert_eq!(create.status().await, StatusCode::CREATED);
-    let delete = write(Method::DELETE, &shop.path).header("if-match", "*");
+    let delete = write(Method::DELETE, &cluster.path).header("if-match", "*");
     assert_eq!(delete.status().await, StatusCode::NO_CONTENT);
-    problem(server.get(&shop.path).fetch().await, "not-found").await;
+    problem(server.visit(&cluster.path).fetch().await, "not-found").await;
     let import = || write(Method::POST, "/v1/catalog/import");
     let import = || import().header("content-type", "application/x-ndjson");
     let refuse = "ALTER TABLE stanchion_catalog.variants ADD CHECK (sku <> 'BAD')";
@@ -85,23 +88,28 @@ async fn a_write_evicts_only_its_product_if_the_feed_cannot_be_read() {
 
     // The server does not know the products of an import.
     import().json(&product("OTHER", "draft")).read_json().await;
-    problem(server.get(&other).fetch().await, "not-found").await;
+    problem(server.visit(&other).fetch().await, "not-found").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn an_outage_during_edits_keeps_lists_and_other_slugs_as_stale() {
-    let database = Postgres::shared().await.empty_database().await;
-    let shop = Shop::open(database.url()).await;
-    let server = &shop.servers[0];
+    let database = migrated_postgres().await;
+    let cluster = Cluster::open(database.url()).await;
+    let server = &cluster.servers[0];
     let write = async |method, path: &str, body: Value| {
         let request = server.overwrite(method, path);
-        let response = request.bearer_auth(&shop.writer).json(&body).fetch().await;
+        let response = request
+            .bearer_auth(&cluster.writer)
+            .json(&body)
+            .fetch()
+            .await;
         assert!(response.status().is_success(), "{path}: {response:?}");
         response.json::<Value>().await.unwrap_or_default()
     };
     let create = async |slug: &str| {
-        shop.create(&slug.to_uppercase(), json!({"slug": slug}))
+        cluster
+            .create(&slug.to_uppercase(), json!({"slug": slug}))
             .await
     };
     let other = create("other").await;
@@ -113,12 +121,12 @@ async fn an_outage_during_edits_keeps_lists_and_other_slugs_as_stale() {
     let written = ["left", "joined", "deleted", "patched", "renamed", "new"];
     let written = written.map(|slug| format!("/v1/products/{slug}"));
     for path in &written {
-        server.get(path).fetch().await;
+        server.visit(path).fetch().await;
     }
     status_of(server, other_slug).await;
     for path in lists {
         status_of(server, path).await;
-        server.get_as(&shop.writer, path).fetch().await;
+        server.get_as(&cluster.writer, path).fetch().await;
     }
 
     // The writes commit, but the feed cannot deliver them. Afterwards the catalog cannot be read.
@@ -133,42 +141,48 @@ async fn an_outage_during_edits_keeps_lists_and_other_slugs_as_stale() {
 
     for path in lists {
         assert_contains(&status_of(server, path).await, "detail=stale");
-        problem(server.get_as(&shop.writer, path).fetch().await, "internal").await;
+        problem(
+            server.get_as(&cluster.writer, path).fetch().await,
+            "internal",
+        )
+        .await;
     }
     assert_eq!(status_of(server, &other).await, "stanchion; hit");
     assert_contains(&status_of(server, other_slug).await, "detail=stale");
     for path in &written {
-        problem(server.get(path).fetch().await, "internal").await;
+        problem(server.visit(path).fetch().await, "internal").await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_page_with_old_breadcrumbs_outlasts_an_outage_unless_it_is_purged() {
-    let database = Postgres::shared().await.empty_database().await;
-    let shop = Shop::open(database.url()).await;
-    let server = &shop.servers[0];
-    let desk = shop.create("DESK", json!({"categories": ["desks"]})).await;
+    let database = migrated_postgres().await;
+    let cluster = Cluster::open(database.url()).await;
+    let server = &cluster.servers[0];
+    let desk = cluster
+        .create("DESK", json!({"categories": ["desks"]}))
+        .await;
     status_of(server, &desk).await;
     let name = json!({"name": "Tables"});
-    shop.patch("/v1/categories/desks", name).await;
+    cluster.patch("/v1/categories/desks", name).await;
     let break_reads = "ALTER SCHEMA stanchion_catalog RENAME TO gone";
     database.psql(break_reads).await;
     assert_contains(&status_of(server, &desk).await, "detail=stale");
 
     CatalogCache::purge(&server.store, None).await.unwrap();
     server.cache.catch_up().await;
-    problem(server.get(&desk).fetch().await, "internal").await;
+    problem(server.visit(&desk).fetch().await, "internal").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_failed_lookup_of_a_sku_leaves_no_page_outdated() {
-    let database = Postgres::shared().await.empty_database().await;
-    let shop = Shop::open(database.url()).await;
-    let server = &shop.servers[0];
-    status_of(server, &shop.path).await;
-    assert!(shop.missing(&[&shop.path]).await.is_empty());
+    let database = migrated_postgres().await;
+    let cluster = Cluster::open(database.url()).await;
+    let server = &cluster.servers[0];
+    status_of(server, &cluster.path).await;
+    assert!(cluster.missing(&[&cluster.path]).await.is_empty());
     // The cache's lookup needs this column. So do real changes of stock, so the test appends an entry itself.
     let rename = |from: &str, to: &str| {
         format!("ALTER TABLE stanchion_stock.stock RENAME bundle_count{from} TO bundle_count{to}")
@@ -186,7 +200,10 @@ async fn a_failed_lookup_of_a_sku_leaves_no_page_outdated() {
     tx.commit().await.unwrap();
     server.cache.catch_up().await;
     database.psql(&rename("_gone", "")).await;
-    assert_eq!(status_of(server, &shop.path).await, "stanchion; fwd=miss");
+    assert_eq!(
+        status_of(server, &cluster.path).await,
+        "stanchion; fwd=miss"
+    );
 }
 
 /// Number of products that are read during an outage.
@@ -221,13 +238,13 @@ async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
     let is_stale = || async { status_of(&world, &paths[0]).await.ends_with("detail=stale") };
     eventually("the cache is stale", SOON, is_stale).await;
     for path in &paths {
-        for request in [world.get(path), world.get_as(&reader, path)] {
+        for request in [world.visit(path), world.get_as(&reader, path)] {
             let response = request.fetch().await;
             assert_eq!(response.status(), StatusCode::OK);
             assert!(cache_status(&response).ends_with("detail=stale"));
         }
     }
-    assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
+    assert_eq!(world.visit("/readyz").status().await, StatusCode::OK);
     only_explicit_requests_and_lists_of_writers_fail(&world, &paths[0], &writer).await;
     let rename = world.request(Method::PATCH, &paths[0]).bearer_auth(&writer);
     let rename = rename.header("if-match", "*").json(&json!({"name": "New"}));
@@ -239,7 +256,7 @@ async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
 }
 
 async fn only_explicit_requests_and_lists_of_writers_fail(world: &World, path: &str, writer: &str) {
-    let get = |path, directives| world.get(path).header("cache-control", directives);
+    let get = |path, directives| world.visit(path).header("cache-control", directives);
     for path in [path, "/v1/categories"] {
         let implicit = get(path, "no-cache").fetch().await;
         assert_eq!(implicit.status(), StatusCode::OK);

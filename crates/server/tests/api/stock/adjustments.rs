@@ -2,20 +2,27 @@
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases, problem};
 
-use super::shop::Shop;
-use crate::world::{Fetch as _, FromWorld as _, Pending as _, World, problem};
+use super::shop::stock_shop;
+use crate::world::World;
 
 on_both_databases! {
     an_adjustment_requires_the_version_of_its_if_match_header
     each_count_is_applied_or_rejected_alone
 }
 
-async fn an_adjustment_requires_the_version_of_its_if_match_header(shop: Shop) {
+async fn an_adjustment_requires_the_version_of_its_if_match_header(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 3).await;
-    let tag = shop.get("/v1/stock/LAMP").await.headers()["etag"].clone();
+    let tag = shop
+        .request(Method::GET, "/v1/stock/LAMP")
+        .fetch()
+        .await
+        .headers()["etag"]
+        .clone();
     let adjust = |tag: reqwest::header::HeaderValue| {
-        let request = shop.world.post_as(&shop.key, "/v1/stock/LAMP/adjustments");
+        let request = shop.request(Method::POST, "/v1/stock/LAMP/adjustments");
         let request = request.header("if-match", tag);
         request.json(&json!({"delta": 1})).fetch()
     };
@@ -29,7 +36,8 @@ async fn an_adjustment_requires_the_version_of_its_if_match_header(shop: Shop) {
     assert_eq!(shop.quantities("LAMP").await, (4, 0, 4));
 }
 
-async fn each_count_is_applied_or_rejected_alone(shop: Shop) {
+async fn each_count_is_applied_or_rejected_alone(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 3).await;
     shop.create_reservation("LAMP", 2).await;
     let mut lines = vec![
@@ -57,12 +65,10 @@ async fn each_count_is_applied_or_rejected_alone(shop: Shop) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_low_stock_threshold_is_set() {
-    let shop = Shop::from_world(World::start().await).await;
+    let shop = stock_shop(World::start().await).await;
     shop.receive("LAMP", 3).await;
-    let request = shop.world.request(Method::PATCH, "/v1/stock/LAMP");
-    let response = request
-        .bearer_auth(&shop.key)
-        .json(&json!({"low_stock": 5}));
+    let request = shop.request(Method::PATCH, "/v1/stock/LAMP");
+    let response = request.json(&json!({"low_stock": 5}));
     let response: Value = response.read_json().await;
     assert_eq!(response["low_stock"], 5);
     assert_eq!(response["version"], 2);

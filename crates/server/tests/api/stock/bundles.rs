@@ -2,9 +2,10 @@
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 
-use super::shop::{Shop, one_line};
-use crate::world::{Fetch as _, Pending as _, id_of, merged, product};
+use super::shop::{one_line, stock_shop};
+use crate::world::{World, merged, product};
 
 on_both_databases! {
     a_kit_follows_its_components
@@ -19,13 +20,17 @@ fn kit(sku: &str, components: &Value) -> Value {
     )
 }
 
-async fn a_kit_follows_its_components(shop: Shop) {
+async fn a_kit_follows_its_components(world: World) {
+    let shop = stock_shop(world).await;
     shop.world.product(&shop.key, "SECRET", "draft").await;
     let components = json!([{"sku": "SECRET", "quantity": 1}, {"sku": "LAMP", "quantity": 2}]);
     let body = merged(kit("KIT", &components), &json!({"track_stock": false}));
-    let made = shop.post("/v1/products", Some("kit"), body).created().await;
+    let made = shop
+        .post_once("/v1/products", Some("kit"), body)
+        .created()
+        .await;
     let path = format!("/v1/products/{}", id_of(&made));
-    let page = shop.get(&path).ok().await;
+    let page = shop.get(&path).await;
     assert_eq!(page["variants"][0]["components"], components);
     shop.receive("LAMP", 3).await;
     shop.assert_availability("KIT", "sold_out").await;
@@ -43,7 +48,7 @@ async fn a_kit_follows_its_components(shop: Shop) {
         "/v1/search?q=KIT",
         "/v1/availability?sku=KIT",
     ] {
-        let text = shop.world.get(public).read_text().await;
+        let text = shop.visit(public).read_text().await;
         assert!(text.contains("KIT") && !text.contains("SECRET"), "{text}");
     }
     // A line that is not for sale does not hide the short one.
@@ -62,12 +67,7 @@ async fn a_kit_follows_its_components(shop: Shop) {
         );
     }
     shop.create_reservation("KIT", 1).await;
-    let offer = shop
-        .world
-        .get("/v1/availability?sku=KIT")
-        .fetch()
-        .ok()
-        .await;
+    let offer = shop.json("/v1/availability?sku=KIT").await;
     assert_eq!(
         offer["items"][0]["availability"], "sold_out",
         "one lamp is not enough"
@@ -81,21 +81,17 @@ async fn a_kit_follows_its_components(shop: Shop) {
     shop.assert_sound().await;
 }
 
-async fn a_kit_is_edited_renamed_and_deleted(shop: Shop) {
+async fn a_kit_is_edited_renamed_and_deleted(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 4).await;
     shop.receive("VASE", 4).await;
-    let made = shop
-        .post("/v1/products", None, kit("KIT", &one_line("LAMP", 2)))
-        .created()
-        .await;
+    let made = shop.create_product(kit("KIT", &one_line("LAMP", 2))).await;
     let path = format!("/v1/products/{}", id_of(&made));
     let order = shop.create_reservation("KIT", 1).await;
     let set = json!({"sku": "SET", "components": one_line("VASE", 1)});
     let variants = [merged(made["variants"][0].clone(), &set)];
     let replacement = merged(made, &json!({"slug": "set", "variants": variants}));
-    shop.world
-        .overwrite(Method::PUT, &path)
-        .bearer_auth(&shop.key)
+    shop.overwrite(Method::PUT, &path)
         .json(&replacement)
         .fetch()
         .ok()
@@ -106,9 +102,9 @@ async fn a_kit_is_edited_renamed_and_deleted(shop: Shop) {
         [(2, 0, 2), (4, 0, 4)]
     );
 
-    let before = shop.get(&path).ok().await;
+    let before = shop.get(&path).await;
     shop.edit_product("VASE", json!({"sku": "URN"})).ok().await;
-    let after = shop.get(&path).ok().await;
+    let after = shop.get(&path).await;
     assert_eq!(after["variants"][0]["components"], one_line("URN", 1));
     assert_ne!(after["version"], before["version"]);
     let order = shop.create_reservation("SET", 4).await;
@@ -116,9 +112,9 @@ async fn a_kit_is_edited_renamed_and_deleted(shop: Shop) {
     shop.settle(&order, "release").ok().await;
     shop.assert_availability("SET", "in_stock").await;
 
-    shop.patch(&path, json!({"components": null})).ok().await;
+    shop.amend(&path, json!({"components": null})).ok().await;
     shop.assert_availability("SET", "sold_out").await;
-    shop.patch(&path, json!({"components": one_line("URN", 2)}))
+    shop.amend(&path, json!({"components": one_line("URN", 2)}))
         .ok()
         .await;
     for sku in ["SET", "URN"] {
@@ -130,17 +126,12 @@ async fn a_kit_is_edited_renamed_and_deleted(shop: Shop) {
     shop.assert_sound().await;
 }
 
-async fn invalid_bundles_change_nothing(shop: Shop) {
+async fn invalid_bundles_change_nothing(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("VASE", 1).await;
-    shop.post("/v1/products", None, kit("KIT", &one_line("LAMP", 1_000)))
-        .created()
+    shop.create_product(kit("KIT", &one_line("LAMP", 1_000)))
         .await;
-    let state = async || {
-        [
-            shop.get("/v1/products").ok().await,
-            shop.get("/v1/stock").ok().await,
-        ]
-    };
+    let state = async || [shop.get("/v1/products").await, shop.get("/v1/stock").await];
     let before = state().await;
     for (components, pointer) in [
         (one_line("SET", 1), "/components/0/sku"),
@@ -148,7 +139,7 @@ async fn invalid_bundles_change_nothing(shop: Shop) {
         (one_line("LAMP", 0), "/components/0/quantity"),
         (json!([{"sku": "LAMP"}]), "/components/0/quantity"),
     ] {
-        shop.post("/v1/products", None, kit("SET", &components))
+        shop.send(Method::POST, "/v1/products", kit("SET", &components))
             .invalid_at(pointer)
             .await;
     }
@@ -158,7 +149,7 @@ async fn invalid_bundles_change_nothing(shop: Shop) {
     let delivery = json!({"delta": 1});
     for (response, reason) in [
         (
-            shop.post("/v1/products", None, nested).await,
+            shop.send(Method::POST, "/v1/products", nested).await,
             "nested_bundle",
         ),
         (
@@ -171,10 +162,14 @@ async fn invalid_bundles_change_nothing(shop: Shop) {
         ),
         (shop.delete_product("LAMP").await, "is_component"),
         (
-            shop.post("/v1/stock/KIT/adjustments", None, delivery).await,
+            shop.send(Method::POST, "/v1/stock/KIT/adjustments", delivery)
+                .await,
             "is_bundle",
         ),
-        (shop.patch("/v1/stock/KIT", limit).await, "is_bundle"),
+        (
+            shop.send(Method::PATCH, "/v1/stock/KIT", limit).await,
+            "is_bundle",
+        ),
     ] {
         let problem = async { response }.refused(409, "bundle-conflict").await;
         assert_eq!(problem["reason"], reason);

@@ -1,12 +1,14 @@
 //! Retries of stock counts with an idempotency key.
 
 use futures_util::stream::{self, StreamExt as _};
-use reqwest::{Body, Response};
+use reqwest::{Body, Method, Response};
 use serde_json::{Value, json};
 use stanchion_stock::COUNT_CHUNK;
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 
-use super::shop::Shop;
-use crate::world::{Fetch as _, Pending as _};
+use super::shop::stock_shop;
+use crate::shop::Shop;
+use crate::world::World;
 
 on_both_databases! {
     a_retried_count_does_not_bring_back_shipped_units
@@ -18,7 +20,7 @@ fn line(sku: &str, on_hand: i64) -> String {
 }
 
 async fn count(shop: &Shop, key: &str, body: impl Into<Body>) -> Response {
-    let request = shop.world.post_as(&shop.key, "/v1/stock-counts");
+    let request = shop.request(Method::POST, "/v1/stock-counts");
     let request = request.header("content-type", "application/x-ndjson");
     let request = request.header("idempotency-key", key);
     request.body(body).fetch().await
@@ -35,10 +37,11 @@ async fn summary(shop: &Shop, key: &str, body: &str) -> Value {
 
 async fn ship(shop: &Shop, sku: &str, units: i64) {
     let path = format!("{}/fulfill", shop.create_reservation(sku, units).await);
-    shop.post(&path, Some(sku), json!({})).ok().await;
+    shop.post_once(&path, Some(sku), json!({})).ok().await;
 }
 
-async fn a_retried_count_does_not_bring_back_shipped_units(shop: Shop) {
+async fn a_retried_count_does_not_bring_back_shipped_units(world: World) {
+    let shop = stock_shop(world).await;
     let body = line("LAMP", 3) + &line("LAMP", 12);
     assert_eq!(summary(&shop, "monday", &body).await, json!([2, 0]));
     ship(&shop, "LAMP", 5).await;
@@ -50,7 +53,8 @@ async fn a_retried_count_does_not_bring_back_shipped_units(shop: Shop) {
     assert_eq!(shop.quantities("LAMP").await, (12, 0, 12));
 }
 
-async fn the_retry_of_a_broken_stream_applies_the_rest_as_of_the_first_attempt(shop: Shop) {
+async fn the_retry_of_a_broken_stream_applies_the_rest_as_of_the_first_attempt(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("VASE", 4).await;
     // One transaction of counts, and more bytes than the server compares. The rejected line makes the response begin.
     let start = line("LAMP", 12).repeat(COUNT_CHUNK) + &" ".repeat(300_000) + "\n";

@@ -1,11 +1,12 @@
 //! Retries with an idempotency key.
 
 use futures_util::future::join_all;
+use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, id_of, on_both_databases, problem};
 
-use super::shop::{Shop, one_line};
-use crate::world::{Fetch as _, Pending as _, SOON, id_of, problem};
+use super::shop::{one_line, stock_shop};
+use crate::world::{SOON, World};
 
 on_both_databases! {
     a_retry_gets_the_first_response_and_changes_nothing
@@ -14,7 +15,8 @@ on_both_databases! {
     a_key_covers_the_parsed_body_and_if_match
 }
 
-async fn a_retry_gets_the_first_response_and_changes_nothing(shop: Shop) {
+async fn a_retry_gets_the_first_response_and_changes_nothing(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 10).await;
     let first = shop.reserve(Some("a"), one_line("LAMP", 1)).created().await;
     let again = shop.reserve(Some("a"), one_line("LAMP", 1)).created().await;
@@ -24,26 +26,27 @@ async fn a_retry_gets_the_first_response_and_changes_nothing(shop: Shop) {
     assert_eq!(shop.quantities("LAMP").await, (10, 1, 9));
     for _ in 0..2 {
         let path = "/v1/stock/LAMP/adjustments";
-        let response = shop.post(path, Some("b"), json!({"delta": 5})).await;
+        let response = shop.post_once(path, Some("b"), json!({"delta": 5})).await;
         assert_eq!(response.json::<Value>().await.unwrap()["on_hand"], 15);
     }
-    let elsewhere = shop.post("/v1/stock/VASE/adjustments", Some("b"), json!({"delta": 5}));
+    let elsewhere = shop.post_once("/v1/stock/VASE/adjustments", Some("b"), json!({"delta": 5}));
     problem(elsewhere.await, "idempotency-key-reused").await;
     assert_eq!(shop.quantities("VASE").await, (0, 0, 0));
 }
 
-async fn a_retry_shows_the_present_state_of_its_reservation(shop: Shop) {
+async fn a_retry_shows_the_present_state_of_its_reservation(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 10).await;
     let reserve = async |key, ttl: u32| {
         let body = json!({"lines": [{"sku": "LAMP", "quantity": 1}], "ttl_seconds": ttl});
-        shop.post("/v1/reservations", Some(key), body)
+        shop.post_once("/v1/reservations", Some(key), body)
             .created()
             .await
     };
     let short = reserve("short", 1).await;
     let sold = reserve("sold", 600).await;
     let path = format!("/v1/reservations/{}/confirm", id_of(&sold));
-    let sold = shop.post(&path, None, json!({})).ok().await;
+    let sold = shop.send(Method::POST, &path, json!({})).ok().await;
     assert_eq!(reserve("sold", 600).await, sold);
     // No background task ends reservations here.
     eventually("the retry shows the expiry", SOON, || async {
@@ -55,7 +58,8 @@ async fn a_retry_shows_the_present_state_of_its_reservation(shop: Shop) {
     assert_eq!(shop.quantities("LAMP").await, (10, 1, 9));
 }
 
-async fn all_but_the_first_response_are_marked_as_replayed(shop: Shop) {
+async fn all_but_the_first_response_are_marked_as_replayed(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 10).await;
     let confirm = format!("{}/confirm", shop.create_reservation("LAMP", 1).await);
     let release = format!("{}/release", shop.create_reservation("LAMP", 1).await);
@@ -67,7 +71,8 @@ async fn all_but_the_first_response_are_marked_as_replayed(shop: Shop) {
         ("d", &confirm, json!({}), 200),
         ("e", &release, json!({}), 200),
     ] {
-        let responses = join_all((0..3).map(|_| shop.post(path, Some(key), body.clone()))).await;
+        let responses =
+            join_all((0..3).map(|_| shop.post_once(path, Some(key), body.clone()))).await;
         assert!(
             responses.iter().all(|response| response.status() == status),
             "{responses:?}"
@@ -79,13 +84,14 @@ async fn all_but_the_first_response_are_marked_as_replayed(shop: Shop) {
     }
 }
 
-async fn a_key_covers_the_parsed_body_and_if_match(shop: Shop) {
+async fn a_key_covers_the_parsed_body_and_if_match(world: World) {
+    let shop = stock_shop(world).await;
     for (tag, body, status) in [
         ("*", r#"{"delta":1,"reason":"x"}"#, 200),
         ("*", r#"{ "reason": "x", "delta": 1 }"#, 200),
         (r#""1.1""#, r#"{"delta":1,"reason":"x"}"#, 422),
     ] {
-        let request = shop.world.post_as(&shop.key, "/v1/stock/LAMP/adjustments");
+        let request = shop.request(Method::POST, "/v1/stock/LAMP/adjustments");
         let request = request
             .header("idempotency-key", "a")
             .header("if-match", tag)

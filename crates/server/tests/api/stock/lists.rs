@@ -2,10 +2,12 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use super::shop::Shop;
-use crate::world::{Fetch as _, Pending as _, merged, product};
+use super::shop::stock_shop;
+use crate::shop::Shop;
+use crate::world::{World, merged, product};
 
 on_both_databases! {
     reservations_are_filtered_by_location_and_by_an_untracked_sku
@@ -26,7 +28,8 @@ async fn assert_lists(shop: &Shop, cases: &[(&str, &[&str])]) {
     }
 }
 
-async fn stock_is_searched_by_name_sku_and_barcode(shop: Shop) {
+async fn stock_is_searched_by_name_sku_and_barcode(world: World) {
+    let shop = stock_shop(world).await;
     let lamp = json!({"name": "Zoë’s 100% brass light", "slug": "light",
         "variants": [{"sku": "LAMP", "barcode": "036000291452", "options": {"Size": "M", "Watts": "40"}}]});
     let lamp = shop.edit_product("LAMP", lamp).ok().await;
@@ -55,30 +58,33 @@ async fn stock_is_searched_by_name_sku_and_barcode(shop: Shop) {
         ],
     )
     .await;
-    let item = shop.get("/v1/stock?code=LAMP").ok().await["items"][0].take();
+    let item = shop.get("/v1/stock?code=LAMP").await["items"][0].take();
     let expected = json!({
         "product": {"id": lamp["id"], "slug": "light", "name": lamp["name"], "status": "active"},
         "variant_id": lamp["variants"][0]["id"], "options": {"Size": "M", "Watts": "40"}, "barcode": "036000291452",
     });
     assert_eq!(merged(item.clone(), &expected), item);
     assert_eq!(
-        shop.get("/v1/stock?location=mars").ok().await,
+        shop.get("/v1/stock?location=mars").await,
         json!({"items": [], "next_cursor": null, "unmatched_filters": [{"name": "location", "value": "mars"}]})
     );
     for query in ["q=%00", "sort=price"] {
-        shop.get(&format!("/v1/stock?{query}"))
+        shop.request(Method::GET, &format!("/v1/stock?{query}"))
+            .fetch()
             .refused(400, "bad-request")
             .await;
     }
-    let page = shop.get("/v1/stock?limit=1").ok().await;
+    let page = shop.get("/v1/stock?limit=1").await;
     let other_order = format!(
         "/v1/stock?sort=name&cursor={}",
         page["next_cursor"].as_str().unwrap()
     );
-    shop.get(&other_order).refused(400, "invalid-cursor").await;
+    shop.request(Method::GET, &other_order)
+        .fetch()
+        .refused(400, "invalid-cursor")
+        .await;
 
-    let key = shop.world.key(&[Scope::StockRead]).await;
-    let reader = Shop { key, ..shop };
+    let reader = Shop::with_scopes(shop.world, &[Scope::StockRead]).await;
     assert_lists(
         &reader,
         &[
@@ -88,20 +94,24 @@ async fn stock_is_searched_by_name_sku_and_barcode(shop: Shop) {
         ],
     )
     .await;
-    assert_eq!(reader.get("/v1/stock/OLD").ok().await.get("product"), None);
+    assert_eq!(reader.get("/v1/stock/OLD").await.get("product"), None);
 }
 
-async fn sizes_keep_their_order_across_pages(shop: Shop) {
+async fn sizes_keep_their_order_across_pages(world: World) {
+    let shop = stock_shop(world).await;
     for prefix in ["B", "A"] {
         let variants = ["S", "M", "L"].map(
             |size| json!({"sku": format!("{prefix}-{size}"), "options": {"Size": size}, "regular_price": 100}),
         );
         let tee = json!({"name": "Tee", "status": "active", "variants": variants});
-        let create = shop.world.post_as(&shop.key, "/v1/products");
-        create.json(&tee).fetch().created().await;
+        shop.request(Method::POST, "/v1/products")
+            .json(&tee)
+            .fetch()
+            .created()
+            .await;
     }
     let first = "/v1/stock?q=tee&sort=product&limit=2";
-    let mut page = shop.get(first).ok().await;
+    let mut page = shop.get(first).await;
     let mut skus = Vec::new();
     loop {
         let items = page["items"].as_array().unwrap();
@@ -109,7 +119,7 @@ async fn sizes_keep_their_order_across_pages(shop: Shop) {
         let Some(cursor) = page["next_cursor"].as_str() else {
             break;
         };
-        page = shop.get(&format!("{first}&cursor={cursor}")).ok().await;
+        page = shop.get(&format!("{first}&cursor={cursor}")).await;
     }
     assert_eq!(skus, ["B-S", "B-M", "B-L", "A-S", "A-M", "A-L"]);
 }
@@ -122,14 +132,17 @@ async fn fill_locations(shop: &Shop) {
     for (sku, units, moved) in [("LAMP", 9, 9), ("VASE", 20, 2)] {
         shop.receive(sku, units).await;
         let transfer = json!({"from": "default", "to": "1-b", "quantity": moved});
-        shop.post(&format!("/v1/stock/{sku}/transfers"), None, transfer)
-            .ok()
-            .await;
+        shop.send(
+            Method::POST,
+            &format!("/v1/stock/{sku}/transfers"),
+            transfer,
+        )
+        .ok()
+        .await;
         shop.patch(
             &format!("/v1/stock/{sku}"),
             json!({"low_stock": 3, "backorder_limit": 1}),
         )
-        .ok()
         .await;
     }
     shop.edit_product("OLD", json!({"track_stock": false, "status": "draft"}))
@@ -137,17 +150,13 @@ async fn fill_locations(shop: &Shop) {
         .await;
     for (sku, quantity) in [("KIT-4", 4), ("KIT-10", 10), ("KIT-11", 11)] {
         let components = json!({"components": [{"sku": "LAMP", "quantity": quantity}, {"sku": "OLD", "quantity": 1}]});
-        shop.post(
-            "/v1/products",
-            None,
-            merged(product(sku, "active"), &components),
-        )
-        .created()
-        .await;
+        shop.create_product(merged(product(sku, "active"), &components))
+            .await;
     }
 }
 
-async fn stock_is_sorted_and_filtered_at_each_location(shop: Shop) {
+async fn stock_is_sorted_and_filtered_at_each_location(world: World) {
+    let shop = stock_shop(world).await;
     fill_locations(&shop).await;
     assert_lists(
         &shop,
@@ -183,15 +192,12 @@ async fn stock_is_sorted_and_filtered_at_each_location(shop: Shop) {
     }
 }
 
-async fn stock_is_listed_by_availability_and_hides_inactive_products(shop: Shop) {
+async fn stock_is_listed_by_availability_and_hides_inactive_products(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 5).await;
     shop.receive("VASE", 5).await;
-    let low = shop.world.request(Method::PATCH, "/v1/stock/VASE");
-    low.bearer_auth(&shop.key)
-        .json(&json!({"low_stock": 5}))
-        .fetch()
-        .ok()
-        .await;
+    let low = shop.request(Method::PATCH, "/v1/stock/VASE");
+    low.json(&json!({"low_stock": 5})).fetch().ok().await;
     for (query, skus) in [
         ("", json!(["LAMP", "OLD", "VASE"])),
         ("state=low", json!(["VASE"])),
@@ -202,20 +208,23 @@ async fn stock_is_listed_by_availability_and_hides_inactive_products(shop: Shop)
             skus
         );
     }
-    let invalid = shop.get("/v1/stock?state=gone").refused(400, "bad-request");
+    let invalid = shop
+        .request(Method::GET, "/v1/stock?state=gone")
+        .fetch()
+        .refused(400, "bad-request");
     assert_eq!(
         invalid.await["detail"],
         "`state` must be one of `sold_out`, `backorder`, `low`, `in_stock`"
     );
-    let key = shop.world.key(&[Scope::StockRead]).await;
-    let reader = Shop { key, ..shop };
+    let reader = Shop::with_scopes(shop.world, &[Scope::StockRead]).await;
     assert_eq!(
         reader.list_field("/v1/stock?", "sku").await,
         json!(["LAMP", "VASE"])
     );
 }
 
-async fn movements_and_reservations_are_listed_newest_first(shop: Shop) {
+async fn movements_and_reservations_are_listed_newest_first(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 5).await;
     shop.receive("VASE", 5).await;
     let mut made = Vec::new();
@@ -257,18 +266,20 @@ async fn movements_and_reservations_are_listed_newest_first(shop: Shop) {
         );
     }
     // A new lifetime of the last reservation of a page does not move the cursor.
-    let page = shop.get("/v1/reservations?state=held&limit=1").ok().await;
-    shop.patch(&made[2], json!({"ttl_seconds": 600})).ok().await;
+    let page = shop.get("/v1/reservations?state=held&limit=1").await;
+    shop.amend(&made[2], json!({"ttl_seconds": 600})).ok().await;
     let cursor = page["next_cursor"].as_str().unwrap();
     let next = format!("/v1/reservations?state=held&cursor={cursor}");
-    let next = shop.get(&next).ok().await;
-    assert_eq!(next["items"][0], shop.get(&made[1]).ok().await);
-    shop.get("/v1/reservations?cursor=7")
+    let next = shop.get(&next).await;
+    assert_eq!(next["items"][0], shop.get(&made[1]).await);
+    shop.request(Method::GET, "/v1/reservations?cursor=7")
+        .fetch()
         .refused(400, "invalid-cursor")
         .await;
 }
 
-async fn reservations_are_filtered_by_location_and_by_an_untracked_sku(shop: Shop) {
+async fn reservations_are_filtered_by_location_and_by_an_untracked_sku(world: World) {
+    let shop = stock_shop(world).await;
     shop.create_location("berlin", true).await;
     shop.adjust_at("LAMP", "berlin", 1).await;
     shop.create_order("LAMP", 1).await;
@@ -284,7 +295,7 @@ async fn reservations_are_filtered_by_location_and_by_an_untracked_sku(shop: Sho
         let path = format!("/v1/reservations?{query}");
         assert_eq!(shop.list_field(&path, "state").await, states, "{query}");
     }
-    let unknown = shop.get("/v1/reservations?location=berln").ok().await;
+    let unknown = shop.get("/v1/reservations?location=berln").await;
     assert_eq!(unknown["items"], json!([]));
     assert_eq!(
         unknown["unmatched_filters"],
@@ -292,22 +303,27 @@ async fn reservations_are_filtered_by_location_and_by_an_untracked_sku(shop: Sho
     );
 }
 
-async fn several_skus_are_looked_up_at_once(shop: Shop) {
-    let key = shop.world.key(&[Scope::StockRead]).await;
-    let reader = Shop { key, ..shop };
+async fn several_skus_are_looked_up_at_once(world: World) {
+    let shop = stock_shop(world).await;
+    let reader = Shop::with_scopes(shop.world, &[Scope::StockRead]).await;
     let path = "/v1/stock?sku=OLD&sku=LAMP&sku=NONE&sku=LAMP";
-    let page = reader.get(path).ok().await;
-    let lamp = reader.get("/v1/stock/LAMP").ok().await;
-    let archived = reader.get("/v1/stock/OLD").ok().await;
+    let page = reader.get(path).await;
+    let lamp = reader.get("/v1/stock/LAMP").await;
+    let archived = reader.get("/v1/stock/OLD").await;
     assert!(archived.get("product").is_none());
     assert_eq!(page["items"], json!([lamp, archived]));
     for more in ["state=low", "sort=name", "q=a", "sku=A&limit=1", "sku=%00"] {
         let path = format!("/v1/stock?sku=LAMP&{more}");
-        reader.get(&path).refused(400, "bad-request").await;
+        reader
+            .request(Method::GET, &path)
+            .fetch()
+            .refused(400, "bad-request")
+            .await;
     }
 }
 
-async fn orders_are_listed_without_carts(shop: Shop) {
+async fn orders_are_listed_without_carts(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 9).await;
     let canceled = shop.create_order("LAMP", 1).await;
     let given_up = shop.create_reservation("LAMP", 1).await;

@@ -2,9 +2,11 @@
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 
-use super::shop::{Shop, one_line};
-use crate::world::{Pending as _, id_of};
+use super::shop::{one_line, stock_shop};
+use crate::shop::Shop;
+use crate::world::World;
 
 on_both_databases! {
     a_second_warehouse_is_opened_used_and_closed
@@ -18,7 +20,8 @@ fn transfer(from: &str, to: &str, quantity: i64) -> Value {
     json!({"from": from, "to": to, "quantity": quantity})
 }
 
-async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
+async fn a_second_warehouse_is_opened_used_and_closed(world: World) {
+    let shop = stock_shop(world).await;
     let berlin = shop
         .send(
             Method::PUT,
@@ -29,13 +32,13 @@ async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
         .await;
     assert_eq!(
         shop.send(Method::PUT, BERLIN, berlin.clone()).ok().await,
-        shop.get(BERLIN).ok().await
+        shop.get(BERLIN).await
     );
     let only_name = json!({"name": "Berlin"});
     assert_eq!(shop.send(Method::PUT, BERLIN, only_name).ok().await, berlin);
     let default = json!({"code": "default", "name": "Default", "priority": 0, "sellable": true});
     assert_eq!(
-        shop.get("/v1/locations").ok().await["items"],
+        shop.get("/v1/locations").await["items"],
         json!([berlin, default])
     );
     shop.send(Method::PUT, "/v1/locations/New York", json!({"name": "NY"}))
@@ -44,7 +47,7 @@ async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
 
     shop.receive("LAMP", 5).await;
     for _retry in 0..2 {
-        shop.post(TRANSFERS, Some("truck-1"), transfer("default", "berlin", 2))
+        shop.post_once(TRANSFERS, Some("truck-1"), transfer("default", "berlin", 2))
             .ok()
             .await;
     }
@@ -54,14 +57,14 @@ async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
         {"location": "default", "quantity": 2, "fulfilled": 0},
     ]);
     assert_eq!(order["lines"][0]["allocations"], allocations);
-    let before = shop.get("/v1/stock/LAMP").ok().await;
+    let before = shop.get("/v1/stock/LAMP").await;
     assert_eq!(
         before["locations"][1],
         json!({"location": "berlin", "sellable": true, "on_hand": 2, "held": 2, "confirmed": 0, "reserved": 2, "available": 0})
     );
 
     send_invalid_requests(&shop).await;
-    assert_eq!(shop.get("/v1/stock/LAMP").ok().await, before);
+    assert_eq!(shop.get("/v1/stock/LAMP").await, before);
 
     shop.settle(&format!("/v1/reservations/{}", id_of(&order)), "fulfill")
         .ok()
@@ -72,7 +75,10 @@ async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
             .status(),
         StatusCode::NO_CONTENT
     );
-    shop.get(BERLIN).refused(404, "not-found").await;
+    shop.request(Method::GET, BERLIN)
+        .fetch()
+        .refused(404, "not-found")
+        .await;
     let ledger = shop
         .list_field("/v1/stock/LAMP/movements?", "location")
         .await;
@@ -88,13 +94,13 @@ async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
 
 /// Expects a shop whose two lamps in Berlin are reserved.
 async fn send_invalid_requests(shop: &Shop) {
-    shop.post(TRANSFERS, None, transfer("berlin", "default", 3))
+    shop.send(Method::POST, TRANSFERS, transfer("berlin", "default", 3))
         .refused(409, "stock-out-of-bounds")
         .await;
-    shop.post(TRANSFERS, None, transfer("berlin", "berlin", 1))
+    shop.send(Method::POST, TRANSFERS, transfer("berlin", "berlin", 1))
         .invalid_at("/to")
         .await;
-    shop.post(TRANSFERS, None, transfer("default", "rome", 1))
+    shop.send(Method::POST, TRANSFERS, transfer("default", "rome", 1))
         .refused(422, "unknown-location")
         .await;
     for (locations, status, problem) in [
@@ -104,7 +110,7 @@ async fn send_invalid_requests(shop: &Shop) {
         (json!(["berlin"]), 409, "insufficient-stock"),
     ] {
         let cart = json!({"lines": one_line("LAMP", 1), "locations": locations});
-        shop.post("/v1/reservations", None, cart)
+        shop.send(Method::POST, "/v1/reservations", cart)
             .refused(status, problem)
             .await;
     }
@@ -122,23 +128,28 @@ async fn send_invalid_requests(shop: &Shop) {
     }
 }
 
-async fn a_backorder_is_sold_and_delivered(shop: Shop) {
+async fn a_backorder_is_sold_and_delivered(world: World) {
+    let shop = stock_shop(world).await;
     shop.edit_product("LAMP", json!({"slug": "lamp"}))
         .ok()
         .await;
-    shop.patch("/v1/stock/NONE", json!({"backorder_limit": 1}))
-        .refused(404, "not-found")
-        .await;
-    shop.patch("/v1/stock/LAMP", json!({"backorder_limit": -1}))
-        .invalid_at("/backorder_limit")
-        .await;
+    shop.send(
+        Method::PATCH,
+        "/v1/stock/NONE",
+        json!({"backorder_limit": 1}),
+    )
+    .refused(404, "not-found")
+    .await;
+    shop.send(
+        Method::PATCH,
+        "/v1/stock/LAMP",
+        json!({"backorder_limit": -1}),
+    )
+    .invalid_at("/backorder_limit")
+    .await;
     shop.patch("/v1/stock/LAMP", json!({"backorder_limit": 3}))
-        .ok()
         .await;
-    let stock = shop
-        .patch("/v1/stock/LAMP", json!({"low_stock": 2}))
-        .ok()
-        .await;
+    let stock = shop.patch("/v1/stock/LAMP", json!({"low_stock": 2})).await;
     assert_eq!([&stock["backorder_limit"], &stock["low_stock"]], [3, 2]);
     shop.assert_availability("LAMP", "backorder").await;
 
@@ -148,9 +159,9 @@ async fn a_backorder_is_sold_and_delivered(shop: Shop) {
     assert_eq!(confirmed["lines"][0]["allocations"], json!([]));
     assert_eq!(shop.quantities("LAMP").await, (0, 3, -3));
     shop.assert_availability("LAMP", "sold_out").await;
-    let ledger = shop.get("/v1/stock/LAMP/movements").ok().await;
+    let ledger = shop.get("/v1/stock/LAMP/movements").await;
     assert_eq!(ledger["items"][0].get("location"), Some(&Value::Null));
-    shop.post(&format!("{order}/fulfill"), Some("too-early"), json!({}))
+    shop.post_once(&format!("{order}/fulfill"), Some("too-early"), json!({}))
         .refused(409, "insufficient-stock")
         .await;
 

@@ -6,10 +6,11 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_stock::Breach;
 use stanchion_store::query::Query;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, id_of, on_both_databases};
 
-use super::shop::{Shop, one_line};
-use crate::world::{Fetch as _, Pending as _, id_of, merged, product};
+use super::shop::{one_line, stock_shop};
+use crate::shop::Shop;
+use crate::world::{World, merged, product};
 
 on_both_databases! {
     every_route_subtracts_the_safety_stock
@@ -29,24 +30,24 @@ async fn put_settings(shop: &Shop, settings: Value) {
     eventually(
         "the settings are applied",
         Duration::from_secs(30),
-        || async { shop.get(SETTINGS).ok().await["applying"] == false },
+        || async { shop.get(SETTINGS).await["applying"] == false },
     )
     .await;
 }
 
 async fn configure(shop: &Shop, sku: &str, patch: Value) -> Value {
-    shop.patch(&format!("/v1/stock/{sku}"), patch).ok().await
+    shop.patch(&format!("/v1/stock/{sku}"), patch).await
 }
 
 async fn offerable(shop: &Shop, sku: &str) -> Value {
-    let stock = shop.get(&format!("/v1/stock/{sku}")).ok().await;
+    let stock = shop.get(&format!("/v1/stock/{sku}")).await;
     stock.get("offerable").unwrap().clone()
 }
 
 /// Asks about one SKU without an API key.
 async fn offer(shop: &Shop, query: &str) -> Value {
     let path = format!("/v1/availability?{query}");
-    shop.world.get(&path).fetch().ok().await["items"][0].take()
+    shop.json(&path).await["items"][0].take()
 }
 
 async fn create_kit(shop: &Shop, components: Value) {
@@ -54,10 +55,11 @@ async fn create_kit(shop: &Shop, components: Value) {
         product("KIT", "active"),
         &json!({"slug": "kit", "components": components}),
     );
-    shop.post("/v1/products", None, kit).created().await;
+    shop.create_product(kit).await;
 }
 
-async fn every_route_subtracts_the_safety_stock(shop: Shop) {
+async fn every_route_subtracts_the_safety_stock(world: World) {
+    let shop = stock_shop(world).await;
     shop.edit_product("LAMP", json!({"slug": "lamp"}))
         .ok()
         .await;
@@ -79,7 +81,8 @@ async fn every_route_subtracts_the_safety_stock(shop: Shop) {
     }
 }
 
-async fn a_till_sells_the_safety_stock(shop: Shop) {
+async fn a_till_sells_the_safety_stock(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 2).await;
     configure(&shop, "LAMP", json!({"safety_stock": 2})).await;
     shop.reserve(None, one_line("LAMP", 1))
@@ -88,29 +91,30 @@ async fn a_till_sells_the_safety_stock(shop: Shop) {
     let sale = |lines: Value| json!({"lines": lines, "use_safety_stock": true});
     let with_archived = json!([{"sku": "LAMP", "quantity": 1}, {"sku": "OLD", "quantity": 1}]);
     let refused = shop
-        .post("/v1/reservations", None, sale(with_archived))
+        .send(Method::POST, "/v1/reservations", sale(with_archived))
         .refused(409, "insufficient-stock")
         .await;
     assert_eq!(refused["lines"][0]["sku"], "OLD", "the lamp is not short");
 
     let cart = shop
-        .post("/v1/reservations", None, sale(one_line("LAMP", 1)))
+        .send(Method::POST, "/v1/reservations", sale(one_line("LAMP", 1)))
         .created()
         .await;
     let path = format!("/v1/reservations/{}", id_of(&cart));
-    shop.patch(&path, json!({"lines": one_line("LAMP", 2)}))
+    shop.amend(&path, json!({"lines": one_line("LAMP", 2)}))
         .refused(409, "insufficient-stock")
         .await;
-    shop.patch(&path, sale(one_line("LAMP", 2))).ok().await;
+    shop.amend(&path, sale(one_line("LAMP", 2))).ok().await;
 }
 
-async fn the_default_safety_stock_reaches_the_skus_that_follow_it(shop: Shop) {
+async fn the_default_safety_stock_reaches_the_skus_that_follow_it(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 5).await;
     put_settings(&shop, json!({"low_stock": 0, "safety_stock": 2})).await;
     assert_eq!(offerable(&shop, "LAMP").await, 3);
     // A client that does not know the field keeps it.
     put_settings(&shop, json!({"low_stock": 1})).await;
-    assert_eq!(shop.get("/v1/stock/VASE").ok().await["safety_stock"], 2);
+    assert_eq!(shop.get("/v1/stock/VASE").await["safety_stock"], 2);
     assert_eq!(shop.receive("VASE", 5).await["safety_stock"], 2);
 
     configure(&shop, "LAMP", json!({"safety_stock": 2})).await;
@@ -119,7 +123,7 @@ async fn the_default_safety_stock_reaches_the_skus_that_follow_it(shop: Shop) {
     assert_eq!(offerable(&shop, "VASE").await, 5);
     let reset = configure(&shop, "LAMP", json!({"safety_stock": null})).await;
     assert_eq!(reset.get("safety_stock"), None);
-    assert_eq!(shop.get(SETTINGS).ok().await.get("safety_stock"), None);
+    assert_eq!(shop.get(SETTINGS).await.get("safety_stock"), None);
 
     for (method, path) in [(Method::PUT, SETTINGS), (Method::PATCH, "/v1/stock/LAMP")] {
         let refused = shop
@@ -130,7 +134,8 @@ async fn the_default_safety_stock_reaches_the_skus_that_follow_it(shop: Shop) {
     }
 }
 
-async fn saving_the_settings_again_repairs_a_row_without_the_default(shop: Shop) {
+async fn saving_the_settings_again_repairs_a_row_without_the_default(world: World) {
+    let shop = stock_shop(world).await;
     let settings = json!({"low_stock": 0, "safety_stock": 2});
     put_settings(&shop, settings.clone()).await;
     shop.receive("LAMP", 5).await;
@@ -150,7 +155,8 @@ async fn saving_the_settings_again_repairs_a_row_without_the_default(shop: Shop)
     assert_eq!(offerable(&shop, "LAMP").await, 3);
 }
 
-async fn offerable_is_null_without_tracking_and_zero_off_sale(shop: Shop) {
+async fn offerable_is_null_without_tracking_and_zero_off_sale(world: World) {
+    let shop = stock_shop(world).await;
     create_kit(&shop, one_line("LAMP", 1)).await;
     shop.receive("OLD", 5).await;
     shop.edit_product("LAMP", json!({"track_stock": false}))
@@ -166,7 +172,8 @@ async fn offerable_is_null_without_tracking_and_zero_off_sale(shop: Shop) {
     assert_eq!(listed().await, json!([0, 0, 0, 0]));
 }
 
-async fn shoppers_see_a_future_restock_date_while_a_sku_is_on_backorder(shop: Shop) {
+async fn shoppers_see_a_future_restock_date_while_a_sku_is_on_backorder(world: World) {
+    let shop = stock_shop(world).await;
     const MARCH: &str = "2100-03-01T00:00:00.000000Z";
     const MAY: &str = "2100-05-01T00:00:00.000000Z";
     create_kit(
@@ -218,7 +225,7 @@ async fn assert_pickup(shop: &Shop, sku: &str, level: &str, units: i64) {
         assert_eq!(shown["availability"], level);
         assert_eq!(shown["can_order"], quantity == units);
         let cart = json!({"lines": one_line(sku, quantity), "locations": ["berlin"]});
-        let response = shop.post("/v1/reservations", None, cart);
+        let response = shop.send(Method::POST, "/v1/reservations", cart);
         if quantity == units {
             let path = format!("/v1/reservations/{}", id_of(&response.created().await));
             shop.settle(&path, "release").ok().await;
@@ -228,7 +235,8 @@ async fn assert_pickup(shop: &Shop, sku: &str, level: &str, units: i64) {
     }
 }
 
-async fn a_location_offers_what_a_cart_restricted_to_it_can_hold(shop: Shop) {
+async fn a_location_offers_what_a_cart_restricted_to_it_can_hold(world: World) {
+    let shop = stock_shop(world).await;
     shop.create_location("berlin", true).await;
     publish(&shop, "berlin", true).await;
     create_kit(&shop, one_line("LAMP", 2)).await;
@@ -259,10 +267,10 @@ async fn a_location_offers_what_a_cart_restricted_to_it_can_hold(shop: Shop) {
     assert_pickup(&shop, "VASE", "in_stock", 1).await;
 }
 
-async fn shoppers_can_ask_only_about_public_locations(shop: Shop) {
+async fn shoppers_can_ask_only_about_public_locations(world: World) {
+    let shop = stock_shop(world).await;
     let ask = |query: &str| {
-        shop.world
-            .get(&format!("/v1/availability?sku=LAMP&{query}"))
+        shop.visit(&format!("/v1/availability?sku=LAMP&{query}"))
             .fetch()
     };
     let unknown = ask("location=dock").refused(400, "bad-request").await;

@@ -1,9 +1,12 @@
 //! The movements of one reservation.
 
+use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 
-use super::shop::{Shop, one_line};
-use crate::world::Pending as _;
+use super::shop::{one_line, stock_shop};
+use crate::shop::Shop;
+use crate::world::World;
 
 on_both_databases! {
     an_order_lists_only_its_own_movements_also_under_a_former_sku
@@ -11,7 +14,7 @@ on_both_databases! {
 
 /// Returns the kind, the quantity and the SKU of each movement of the reservation at `path`.
 async fn steps(shop: &Shop, path: &str) -> Vec<String> {
-    let found = shop.get(&format!("{path}/movements")).ok().await;
+    let found = shop.get(&format!("{path}/movements")).await;
     assert_eq!(found["complete"], true);
     let describe = |item: &Value| {
         let text = format!("{} {} {}", item["kind"], item["quantity"], item["sku"]);
@@ -21,14 +24,15 @@ async fn steps(shop: &Shop, path: &str) -> Vec<String> {
     items.iter().map(describe).collect()
 }
 
-async fn an_order_lists_only_its_own_movements_also_under_a_former_sku(shop: Shop) {
+async fn an_order_lists_only_its_own_movements_also_under_a_former_sku(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 9).await;
     let order = shop.create_order("LAMP", 5).await;
     let other = shop.create_order("LAMP", 1).await;
     let step = async |action: &str, sku: &str, quantity: i64| {
         let body = json!({"lines": one_line(sku, quantity)});
         let path = format!("{order}/{action}");
-        shop.post(&path, Some(action), body).ok().await;
+        shop.post_once(&path, Some(action), body).ok().await;
     };
     step("fulfill", "LAMP", 3).await;
     let renamed = shop.edit_product("LAMP", json!({"sku": "LIGHT"}));
@@ -37,7 +41,7 @@ async fn an_order_lists_only_its_own_movements_also_under_a_former_sku(shop: Sho
     shop.settle(&order, "release").ok().await;
     let returned = json!({"lines": one_line("LIGHT", 2), "location": "default"});
     let path = format!("{order}/returns");
-    shop.post(&path, Some("return"), returned).ok().await;
+    shop.post_once(&path, Some("return"), returned).ok().await;
 
     assert_eq!(
         steps(&shop, &order).await,
@@ -54,9 +58,13 @@ async fn an_order_lists_only_its_own_movements_also_under_a_former_sku(shop: Sho
         steps(&shop, &other).await,
         ["reserved 1 LIGHT", "confirmed 1 LIGHT"]
     );
-    let found = shop.get(&format!("{order}/movements")).ok().await;
+    let found = shop.get(&format!("{order}/movements")).await;
     assert!(found["items"][2]["author_name"].is_string(), "{found}");
-    shop.get("/v1/reservations/00000000-0000-7000-8000-000000000000/movements")
-        .refused(404, "not-found")
-        .await;
+    shop.request(
+        Method::GET,
+        "/v1/reservations/00000000-0000-7000-8000-000000000000/movements",
+    )
+    .fetch()
+    .refused(404, "not-found")
+    .await;
 }

@@ -3,10 +3,11 @@
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 use stanchion_kernel::Timestamp;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, on_both_databases};
 
-use super::shop::{Shop, one_line};
-use crate::world::{Fetch as _, Pending as _, SOON, header, merged};
+use super::shop::{one_line, stock_shop};
+use crate::shop::Shop;
+use crate::world::{SOON, World, header, merged};
 
 on_both_databases! {
     an_order_is_confirmed_shipped_in_parts_reduced_moved_canceled_and_returned
@@ -23,7 +24,7 @@ struct Seen {
 
 impl Seen {
     async fn reserve(shop: &Shop, key: &str, cart: Value) -> Self {
-        let response = shop.post("/v1/reservations", Some(key), cart).await;
+        let response = shop.post_once("/v1/reservations", Some(key), cart).await;
         Self {
             path: header(&response, "location"),
             tag: header(&response, "etag"),
@@ -33,10 +34,8 @@ impl Seen {
     /// Sends an action with `If-Match`, or a `PATCH` if the action is empty.
     async fn send(&self, shop: &Shop, action: &str, key: &str, body: &Value) -> Response {
         let request = match action {
-            "" => shop.world.request(Method::PATCH, &self.path),
-            _ => shop
-                .world
-                .request(Method::POST, &format!("{}/{action}", self.path)),
+            "" => shop.anonymous(Method::PATCH, &self.path),
+            _ => shop.anonymous(Method::POST, &format!("{}/{action}", self.path)),
         };
         let request = request.bearer_auth(&shop.key).header("if-match", &self.tag);
         request
@@ -54,7 +53,10 @@ impl Seen {
         assert_eq!(header(&retry, "idempotent-replayed"), "true");
         let tag = header(&retry, "etag");
         assert_ne!(tag, self.tag);
-        assert_eq!(tag, header(&shop.get(&self.path).await, "etag"));
+        assert_eq!(
+            tag,
+            header(&shop.request(Method::GET, &self.path).fetch().await, "etag")
+        );
         assert_eq!(retry.json::<Value>().await.unwrap(), first);
         self.tag = tag;
         first
@@ -65,7 +67,8 @@ fn lamps(quantity: i64) -> Value {
     json!({"lines": one_line("LAMP", quantity)})
 }
 
-async fn an_order_is_confirmed_shipped_in_parts_reduced_moved_canceled_and_returned(shop: Shop) {
+async fn an_order_is_confirmed_shipped_in_parts_reduced_moved_canceled_and_returned(world: World) {
+    let shop = stock_shop(world).await;
     shop.create_location("berlin", true).await;
     shop.receive("LAMP", 5).await;
     shop.adjust_at("LAMP", "berlin", 3).await;
@@ -110,7 +113,7 @@ async fn an_order_is_confirmed_shipped_in_parts_reduced_moved_canceled_and_retur
                 changed
             );
         }
-        let stock = shop.get("/v1/stock/LAMP").ok().await;
+        let stock = shop.get("/v1/stock/LAMP").await;
         let levels = stock["locations"].as_array().unwrap().iter();
         let found: Value = levels
             .map(|level| json!([level["on_hand"], level["confirmed"]]))
@@ -119,7 +122,7 @@ async fn an_order_is_confirmed_shipped_in_parts_reduced_moved_canceled_and_retur
         assert_eq!(stock["held"], 0);
     }
     assert_eq!(
-        shop.get(&order.path).ok().await["lines"],
+        shop.get(&order.path).await["lines"],
         json!([{
             "sku": "LAMP", "quantity": 3, "counted": true, "backordered": 0, "fulfilled": 2, "returned": 2,
             "allocations": [{"location": "default", "quantity": 1, "fulfilled": 1}, {"location": "berlin", "quantity": 2, "fulfilled": 1}],
@@ -128,7 +131,8 @@ async fn an_order_is_confirmed_shipped_in_parts_reduced_moved_canceled_and_retur
     shop.assert_sound().await;
 }
 
-async fn a_late_payment_is_confirmed_if_its_products_can_still_be_sold(shop: Shop) {
+async fn a_late_payment_is_confirmed_if_its_products_can_still_be_sold(world: World) {
+    let shop = stock_shop(world).await;
     shop.world.product(&shop.key, "MUG", "active").await;
     for sku in ["LAMP", "VASE", "MUG"] {
         shop.receive(sku, 2).await;
@@ -147,7 +151,7 @@ async fn a_late_payment_is_confirmed_if_its_products_can_still_be_sold(shop: Sho
     shop.edit_product("VASE", json!({"status": "archived"}))
         .ok()
         .await;
-    let last = shop.get(&replaced.path).ok().await["expires_at"].take();
+    let last = shop.get(&replaced.path).await["expires_at"].take();
     let last: Timestamp = serde_json::from_value(last).unwrap();
     let is_over = async || shop.world.stock.now().await.unwrap() >= last;
     eventually("the carts expire", SOON, is_over).await;
@@ -176,7 +180,7 @@ async fn a_late_payment_is_confirmed_if_its_products_can_still_be_sold(shop: Sho
                 .await;
             assert_eq!(refused["lines"][0]["reason"], reason, "{refused}");
         }
-        assert_eq!(shop.get(&cart.path).ok().await["state"], "expired");
+        assert_eq!(shop.get(&cart.path).await["state"], "expired");
     }
     assert_eq!(shop.quantities("LAMP").await, (2, 2, 0));
     for sku in ["VASE", "MUG", "CUP"] {
@@ -185,7 +189,8 @@ async fn a_late_payment_is_confirmed_if_its_products_can_still_be_sold(shop: Sho
     shop.assert_sound().await;
 }
 
-async fn an_order_and_the_history_follow_a_renamed_product(shop: Shop) {
+async fn an_order_and_the_history_follow_a_renamed_product(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 5).await;
     let order = shop.create_order("LAMP", 2).await;
     for (from, to) in [("LAMP", "LIGHT"), ("LIGHT", "LANTERN")] {
@@ -202,15 +207,14 @@ async fn an_order_and_the_history_follow_a_renamed_product(shop: Shop) {
         json!([shipped["id"]])
     );
 
-    let first_page = shop.get("/v1/stock/LANTERN/movements?limit=1").ok().await;
+    let first_page = shop.get("/v1/stock/LANTERN/movements?limit=1").await;
     assert_eq!(first_page.get("former_skus"), None);
-    let last_page = shop.get("/v1/stock/LANTERN/movements").ok().await;
+    let last_page = shop.get("/v1/stock/LANTERN/movements").await;
     let mut history = Vec::new();
     for former in last_page["former_skus"].as_array().unwrap() {
         let [sku, cursor] = ["sku", "cursor"].map(|field| former[field].as_str().unwrap());
         let page = shop
             .get(&format!("/v1/stock/{sku}/movements?cursor={cursor}"))
-            .ok()
             .await;
         let movements = page["items"].as_array().unwrap().iter();
         history.extend(
@@ -230,7 +234,8 @@ async fn an_order_and_the_history_follow_a_renamed_product(shop: Shop) {
     shop.assert_sound().await;
 }
 
-async fn a_report_that_a_count_has_seen_or_that_is_refused_changes_no_quantity(shop: Shop) {
+async fn a_report_that_a_count_has_seen_or_that_is_refused_changes_no_quantity(world: World) {
+    let shop = stock_shop(world).await;
     shop.create_location("berlin", true).await;
     shop.receive("LAMP", 5).await;
     let order = shop.create_order("LAMP", 1).await;
@@ -252,7 +257,7 @@ async fn a_report_that_a_count_has_seen_or_that_is_refused_changes_no_quantity(s
         ),
     ] {
         let report = |at| {
-            shop.post(
+            shop.post_once(
                 &path,
                 Some("report"),
                 merged(body.clone(), &json!({"occurred_at": at})),
@@ -264,16 +269,16 @@ async fn a_report_that_a_count_has_seen_or_that_is_refused_changes_no_quantity(s
         assert_eq!(problem["errors"][0]["pointer"], "/occurred_at");
         report(past).ok().await;
         assert_eq!(shop.quantities("LAMP").await.0, 6, "{path}");
-        let ledger = shop.get("/v1/stock/LAMP/movements").ok().await;
+        let ledger = shop.get("/v1/stock/LAMP/movements").await;
         assert_eq!(ledger["items"][0]["occurred_at"], past);
     }
     let path = format!("{order}/unfulfill");
     for (key, body) in [("named", lamps(1)), ("all", json!({}))] {
-        shop.post(&path, Some(key), body)
+        shop.post_once(&path, Some(key), body)
             .refused(422, "more-than-shipped")
             .await;
     }
-    shop.post(&path, None, json!({}))
+    shop.send(Method::POST, &path, json!({}))
         .refused(400, "bad-request")
         .await;
     assert_eq!(shop.quantities("LAMP").await, (6, 0, 6));

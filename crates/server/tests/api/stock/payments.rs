@@ -6,13 +6,16 @@
 mod backend;
 
 use futures_util::{StreamExt as _, stream};
+use stanchion_testkit::on_both_databases;
 
 use self::Event::{
     Abandoned, Adjust, Cancel, ChangeCart, Checkout, HoldRunsOut, Paid, Pending, Return,
     RivalReserves, Ship, TakeBack,
 };
 use self::backend::{Backend, Recipe};
-use super::shop::Shop;
+use super::shop::stock_shop;
+use crate::shop::Shop;
+use crate::world::World;
 
 on_both_databases! {
     the_payment_guide_survives_the_repeat_of_any_request_at_any_later_moment
@@ -157,17 +160,20 @@ async fn assert_endings(shop: &Shop, schedules: fn(usize) -> Vec<Schedule>) {
     shop.assert_sound().await;
 }
 
-async fn the_payment_guide_survives_the_repeat_of_any_request_at_any_later_moment(shop: Shop) {
+async fn the_payment_guide_survives_the_repeat_of_any_request_at_any_later_moment(world: World) {
+    let shop = stock_shop(world).await;
     assert_endings(&shop, with_all_repeats).await;
 }
 
-async fn slow_the_payment_guide_survives_each_repeat_on_its_own(shop: Shop) {
+async fn slow_the_payment_guide_survives_each_repeat_on_its_own(world: World) {
+    let shop = stock_shop(world).await;
     assert_endings(&shop, with_one_repeat).await;
 }
 
 async fn giving_up_carts_with_release_loses_orders_and_takes_payments_for_released_carts(
-    shop: Shop,
+    world: World,
 ) {
+    let shop = stock_shop(world).await;
     for ((events, _), fault) in [
         (PAID_AT_ONCE, Fault::LostOrder),
         (NEVER_PAID, Fault::PayableReleasedCart),

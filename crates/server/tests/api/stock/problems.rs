@@ -3,10 +3,12 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_stock::MAX_ON_HAND;
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
-use super::shop::{Shop, one_line};
-use crate::world::{Fetch as _, Pending as _, assert_problems, merged, problem};
+use super::shop::{one_line, stock_shop};
+use crate::shop::Shop;
+use crate::world::{World, assert_problems, merged};
 
 on_both_databases! {
     each_error_has_its_status_and_problem_type
@@ -15,14 +17,15 @@ on_both_databases! {
     a_refused_step_of_an_order_changes_nothing
 }
 
-async fn each_error_has_its_status_and_problem_type(shop: Shop) {
+async fn each_error_has_its_status_and_problem_type(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 5).await;
     let held = shop.create_reservation("LAMP", 2).await;
     let sold = shop.create_reservation("LAMP", 2).await;
     shop.settle(&sold, "fulfill").ok().await;
     let missing = "/v1/reservations/00000000-0000-7000-8000-000000000000";
-    let get = |path: &str| shop.world.get_as(&shop.key, path);
-    let post = |path: &str, body: Value| shop.world.post_as(&shop.key, path).json(&body);
+    let get = |path: &str| shop.request(Method::GET, path);
+    let post = |path: &str, body: Value| shop.request(Method::POST, path).json(&body);
     let adjust = |sku: &str, delta: i64| {
         let path = format!("/v1/stock/{sku}/adjustments");
         post(&path, json!({"delta": delta}))
@@ -53,7 +56,8 @@ async fn each_error_has_its_status_and_problem_type(shop: Shop) {
     assert_eq!(shop.quantities("LAMP").await, (3, 2, 1));
 }
 
-async fn invalid_requests_are_rejected(shop: Shop) {
+async fn invalid_requests_are_rejected(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 3).await;
     let many: Vec<Value> = (0..10_000)
         .map(|n| json!({"sku": format!("S{n}"), "quantity": 1}))
@@ -73,17 +77,18 @@ async fn invalid_requests_are_rejected(shop: Shop) {
         (json!({"lines": [one, one]}), "/lines/1"),
     ];
     for (body, pointer) in bodies {
-        let response = shop.post("/v1/reservations", None, body);
+        let response = shop.send(Method::POST, "/v1/reservations", body);
         response.invalid_at(pointer).await;
     }
     for body in [lamp(json!("1")), lamp(json!(1.5)), lamp(json!(1e30))] {
-        let refused = shop.post("/v1/reservations", None, body).await;
+        let refused = shop.send(Method::POST, "/v1/reservations", body).await;
         assert_eq!(refused.status(), StatusCode::UNPROCESSABLE_ENTITY);
     }
     assert_eq!(shop.quantities("LAMP").await, (3, 0, 3));
 }
 
-async fn a_refused_reservation_changes_nothing(shop: Shop) {
+async fn a_refused_reservation_changes_nothing(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 3).await;
     let lines = json!([{"sku": "LAMP", "quantity": 1}, {"sku": "VASE", "quantity": 4}]);
     let refused = problem(shop.reserve(None, lines).await, "insufficient-stock").await;
@@ -96,7 +101,7 @@ async fn a_refused_reservation_changes_nothing(shop: Shop) {
     let seller = shop.world.key(&[Scope::StockWrite]).await;
     let lines = ["LAMP", "NEW", "NONE", "OLD"].map(|sku| json!({"sku": sku, "quantity": 4}));
     for (key, draft) in [(&shop.key, "not_for_sale"), (&seller, "unknown_sku")] {
-        let request = shop.world.post_as(key, "/v1/reservations");
+        let request = shop.post_as(key, "/v1/reservations");
         let refused = request.json(&json!({"lines": lines})).fetch();
         let expected = [
             entry("LAMP", 3, "insufficient_stock"),
@@ -116,7 +121,7 @@ async fn a_refused_reservation_changes_nothing(shop: Shop) {
 async fn snapshot(shop: &Shop) -> Vec<Value> {
     let mut lists = Vec::new();
     for list in ["stock", "reservations", "locations", "products"] {
-        lists.push(shop.get(&format!("/v1/{list}")).ok().await);
+        lists.push(shop.get(&format!("/v1/{list}")).await);
     }
     lists
 }
@@ -133,7 +138,7 @@ async fn open_orders(shop: &Shop) -> String {
     }
     shop.receive("LAMP", 4).await;
     let order = shop.create_order("LAMP", 4).await;
-    shop.post(&format!("{order}/fulfill"), Some("first"), lamps(2))
+    shop.post_once(&format!("{order}/fulfill"), Some("first"), lamps(2))
         .ok()
         .await;
     for (sku, location) in [("LAMP", "berlin"), ("VASE", "paris")] {
@@ -145,7 +150,8 @@ async fn open_orders(shop: &Shop) -> String {
     order
 }
 
-async fn a_refused_step_of_an_order_changes_nothing(shop: Shop) {
+async fn a_refused_step_of_an_order_changes_nothing(world: World) {
+    let shop = stock_shop(world).await;
     let order = open_orders(&shop).await;
     shop.receive("LAMP", 1).await;
     let released = shop.create_reservation("LAMP", 1).await;
@@ -194,7 +200,7 @@ async fn a_refused_step_of_an_order_changes_nothing(shop: Shop) {
         (&released, "fulfill", json!({}), 409, "reservation-settled"),
     ];
     for (row, (path, action, body, status, name)) in steps.into_iter().enumerate() {
-        shop.post(&format!("{path}/{action}"), Some(&row.to_string()), body)
+        shop.post_once(&format!("{path}/{action}"), Some(&row.to_string()), body)
             .refused(status, name)
             .await;
         assert_eq!(snapshot(&shop).await, before, "row {row}");
@@ -210,11 +216,11 @@ async fn a_refused_step_of_an_order_changes_nothing(shop: Shop) {
         ),
         (json!({"ttl_seconds": 60}), 409, "reservation-settled"),
     ] {
-        shop.patch(&order, patch).refused(status, name).await;
+        shop.amend(&order, patch).refused(status, name).await;
         assert_eq!(snapshot(&shop).await, before, "{name}");
     }
 
-    shop.post(&format!("{order}/fulfill"), None, json!({}))
+    shop.send(Method::POST, &format!("{order}/fulfill"), json!({}))
         .refused(400, "bad-request")
         .await;
     shop.delete_product("VASE")

@@ -3,10 +3,11 @@
 use futures_util::future::join_all;
 use serde_json::json;
 use stanchion_stock::Breach;
+use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use super::shop::{Shop, one_line};
-use crate::world::{Fetch as _, Pending as _};
+use super::shop::{one_line, stock_shop};
+use crate::world::World;
 
 on_both_databases! {
     an_untracked_product_is_always_available
@@ -16,19 +17,20 @@ on_both_databases! {
     two_encodings_of_a_sku_are_the_same_sku
 }
 
-async fn an_untracked_product_is_always_available(shop: Shop) {
+async fn an_untracked_product_is_always_available(world: World) {
+    let shop = stock_shop(world).await;
     let mut held = String::new();
     for (track_stock, level) in [(false, "in_stock"), (true, "sold_out")] {
         let patch = json!({"track_stock": track_stock, "slug": "lamp"});
         shop.edit_product("LAMP", patch).ok().await;
         let search = format!("/v1/search?q=LAMP&in_stock={}", !track_stock);
         for path in ["/v1/availability?sku=LAMP", "/v1/products/lamp", &search] {
-            let shown = shop.get(path).ok().await;
+            let shown = shop.get(path).await;
             let shown = shown.pointer("/items/0").unwrap_or(&shown);
             assert_eq!(shown["availability"], level, "{path}");
         }
-        let list = shop.get(&format!("/v1/stock?state={level}")).ok().await;
-        assert_eq!(list["items"][0], shop.get("/v1/stock/LAMP").ok().await);
+        let list = shop.get(&format!("/v1/stock?state={level}")).await;
+        assert_eq!(list["items"][0], shop.get("/v1/stock/LAMP").await);
         assert_eq!(list["items"][0]["track_stock"], track_stock);
         if !track_stock {
             held = shop.create_reservation("LAMP", 5).await;
@@ -45,7 +47,8 @@ async fn an_untracked_product_is_always_available(shop: Shop) {
     assert_eq!(shop.world.stock.audit(10).await.unwrap(), []);
 }
 
-async fn units_that_were_sold_untracked_are_not_sold_again(shop: Shop) {
+async fn units_that_were_sold_untracked_are_not_sold_again(world: World) {
+    let shop = stock_shop(world).await;
     shop.edit_product("LAMP", json!({"track_stock": false, "slug": "lamp"}))
         .ok()
         .await;
@@ -57,14 +60,13 @@ async fn units_that_were_sold_untracked_are_not_sold_again(shop: Shop) {
     shop.edit_product("LAMP", stale)
         .refused(409, "stock-changed")
         .await;
-    assert_eq!(shop.get(&order).ok().await["lines"][0]["counted"], false);
+    assert_eq!(shop.get(&order).await["lines"][0]["counted"], false);
 
     let reader = shop
         .world
         .key(&[Scope::ChangesRead, Scope::StockRead])
         .await;
     let now = shop
-        .world
         .get_as(&reader, "/v1/changes?after=now")
         .fetch()
         .ok()
@@ -74,7 +76,7 @@ async fn units_that_were_sold_untracked_are_not_sold_again(shop: Shop) {
     assert_eq!(shop.quantities("LAMP").await, (6, 5, 1));
     let after = now["next_cursor"].as_str().unwrap();
     let shortages = format!("/v1/changes?topic=shortage&after={after}");
-    let shortages = shop.world.get_as(&reader, &shortages).fetch().ok().await;
+    let shortages = shop.get_as(&reader, &shortages).fetch().ok().await;
     assert_eq!(shortages["items"], json!([]));
     shop.settle(&first_cart, "confirm").ok().await;
     shop.settle(&second_cart, "confirm")
@@ -92,7 +94,8 @@ async fn units_that_were_sold_untracked_are_not_sold_again(shop: Shop) {
     shop.assert_sound().await;
 }
 
-async fn an_import_that_turns_tracking_on_finds_all_orders(shop: Shop) {
+async fn an_import_that_turns_tracking_on_finds_all_orders(world: World) {
+    let shop = stock_shop(world).await;
     shop.edit_product("LAMP", json!({"track_stock": false}))
         .ok()
         .await;
@@ -109,7 +112,8 @@ async fn an_import_that_turns_tracking_on_finds_all_orders(shop: Shop) {
     shop.assert_sound().await;
 }
 
-async fn the_audit_finds_an_uncounted_order_and_its_advice_repairs_it(shop: Shop) {
+async fn the_audit_finds_an_uncounted_order_and_its_advice_repairs_it(world: World) {
+    let shop = stock_shop(world).await;
     shop.edit_product("LAMP", json!({"track_stock": false}))
         .ok()
         .await;
@@ -139,7 +143,8 @@ async fn the_audit_finds_an_uncounted_order_and_its_advice_repairs_it(shop: Shop
     shop.assert_sound().await;
 }
 
-async fn two_encodings_of_a_sku_are_the_same_sku(shop: Shop) {
+async fn two_encodings_of_a_sku_are_the_same_sku(world: World) {
+    let shop = stock_shop(world).await;
     let composed = "\u{dc}";
     let sku = "U\u{308}";
     shop.edit_product("LAMP", json!({"sku": sku})).ok().await;
@@ -151,7 +156,7 @@ async fn two_encodings_of_a_sku_are_the_same_sku(shop: Shop) {
     let held = shop.create_reservation(sku, 1).await;
     assert_eq!(shop.quantities(sku).await, (2, 1, 1));
     let twice = [sku, composed].map(|sku| json!({"sku": sku, "quantity": 1}));
-    shop.patch(&held, json!({"lines": twice}))
+    shop.amend(&held, json!({"lines": twice}))
         .invalid_at("/lines/1")
         .await;
     for query in [
@@ -161,7 +166,7 @@ async fn two_encodings_of_a_sku_are_the_same_sku(shop: Shop) {
         "availability?sku",
         "reservations?sku",
     ] {
-        let page = shop.get(&format!("/v1/{query}={sku}")).ok().await;
+        let page = shop.get(&format!("/v1/{query}={sku}")).await;
         assert!(page["items"][0].to_string().contains(composed), "{query}");
     }
 }

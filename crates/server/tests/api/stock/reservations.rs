@@ -1,22 +1,21 @@
 //! Creating, changing and settling reservations.
 
 use futures_util::future::join_all;
-use reqwest::StatusCode;
+use reqwest::{Method, StatusCode};
 use serde_json::json;
 use stanchion_stock::Adjust;
-use stanchion_testkit::{Postgres, eventually};
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, id_of, on_both_databases};
 
-use super::shop::{Shop, one_line};
-use crate::world::{
-    Fetch as _, FromWorld as _, Options, Pending as _, SOON, Timeouts, World, id_of, open,
-};
+use super::shop::{one_line, stock_shop};
+use crate::world::{Options, SOON, Timeouts, World, migrated_postgres, open};
 
 on_both_databases! {
     units_are_received_reserved_sold_and_released
     a_cart_changes_by_the_difference_or_not_at_all
 }
 
-async fn units_are_received_reserved_sold_and_released(shop: Shop) {
+async fn units_are_received_reserved_sold_and_released(world: World) {
+    let shop = stock_shop(world).await;
     assert_eq!(
         shop.quantities("LAMP").await,
         (0, 0, 0),
@@ -26,7 +25,10 @@ async fn units_are_received_reserved_sold_and_released(shop: Shop) {
     let sold = shop.create_reservation("LAMP", 4).await;
     assert_eq!(shop.quantities("LAMP").await, (10, 4, 6));
     let part = json!({"lines": [{"sku": "LAMP", "quantity": 3}]});
-    let order = shop.post(&format!("{sold}/confirm"), None, part).ok().await;
+    let order = shop
+        .send(Method::POST, &format!("{sold}/confirm"), part)
+        .ok()
+        .await;
     assert_eq!(order["state"], "confirmed");
     assert_eq!(
         order["lines"][0],
@@ -44,24 +46,28 @@ async fn units_are_received_reserved_sold_and_released(shop: Shop) {
     let returned = shop.create_reservation("LAMP", 7).await;
     shop.settle(&returned, "release").ok().await;
     assert_eq!(shop.quantities("LAMP").await, (7, 0, 7));
-    let shown = shop.get(&returned).ok().await;
+    let shown = shop.get(&returned).await;
     assert_eq!(shown["state"], "released");
     // A confirmation without a body sells all units, and can be repeated.
     let confirm = format!("{}/confirm", shop.create_reservation("LAMP", 2).await);
     for _ in 0..2 {
-        shop.world.post_as(&shop.key, &confirm).fetch().ok().await;
+        shop.request(Method::POST, &confirm).fetch().ok().await;
     }
     assert_eq!(shop.quantities("LAMP").await, (7, 2, 5));
     assert!(shop.world.stock.audit(10).await.unwrap().is_empty());
 }
 
-async fn a_cart_changes_by_the_difference_or_not_at_all(shop: Shop) {
+async fn a_cart_changes_by_the_difference_or_not_at_all(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 3).await;
     let cart = json!({"lines": one_line("LAMP", 2), "reference": "cart-7"});
-    let made = shop.post("/v1/reservations", None, cart).created().await;
+    let made = shop
+        .send(Method::POST, "/v1/reservations", cart)
+        .created()
+        .await;
     let path = format!("/v1/reservations/{}", id_of(&made));
     let grow = || {
-        shop.patch(
+        shop.amend(
             &path,
             json!({"lines": one_line("LAMP", 3), "ttl_seconds": 9_000}),
         )
@@ -72,17 +78,17 @@ async fn a_cart_changes_by_the_difference_or_not_at_all(shop: Shop) {
         one_line("LAMP", 4),
         json!([{"sku": "LAMP", "quantity": 4}, {"sku": "OLD", "quantity": 1}]),
     ] {
-        let refused = shop.patch(&path, json!({"lines": lines}));
+        let refused = shop.amend(&path, json!({"lines": lines}));
         let refused = refused.refused(409, "insufficient-stock").await;
         assert_eq!(refused["lines"][0]["available"], 3);
         assert_eq!(refused["lines"][1]["sku"], lines[1]["sku"]);
     }
-    assert_eq!(shop.get(&path).ok().await, grown);
+    assert_eq!(shop.get(&path).await, grown);
 
     shop.edit_product("LAMP", json!({"status": "archived"}))
         .ok()
         .await;
-    let lamps = |quantity| shop.patch(&path, json!({"lines": one_line("LAMP", quantity)}));
+    let lamps = |quantity| shop.amend(&path, json!({"lines": one_line("LAMP", quantity)}));
     let is_archived = async || {
         shop.reserve(None, one_line("LAMP", 9))
             .await
@@ -103,7 +109,13 @@ async fn a_cart_changes_by_the_difference_or_not_at_all(shop: Shop) {
             json!(vec![&made["id"]; found])
         );
     }
-    assert_eq!(shop.get("/v1/reservations?reference=").await.status(), 400);
+    assert_eq!(
+        shop.request(Method::GET, "/v1/reservations?reference=")
+            .fetch()
+            .await
+            .status(),
+        400
+    );
     shop.settle(&path, "release").ok().await;
     lamps(2).refused(409, "reservation-settled").await;
 }
@@ -111,9 +123,9 @@ async fn a_cart_changes_by_the_difference_or_not_at_all(shop: Shop) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn buyers_see_no_error_while_a_row_of_another_product_is_locked_on_postgres() {
-    let database = Postgres::shared().await.empty_database().await;
+    let database = migrated_postgres().await;
     let options = Options::with_timeouts(Timeouts::Default);
-    let shop = Shop::from_world(World::over(database.url(), options).await).await;
+    let shop = stock_shop(World::over(database.url(), options).await).await;
     shop.receive("LAMP", 10).await;
     shop.receive("VASE", 100).await;
     // Another client changes the stock of the lamp and does not commit.

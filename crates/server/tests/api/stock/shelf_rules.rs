@@ -2,11 +2,12 @@
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use super::shop::{Shop, one_line};
-use crate::world::{Fetch as _, Pending as _, SOON, header, id_of, merged, product};
+use super::shop::{one_line, stock_shop};
+use crate::shop::Shop;
+use crate::world::{SOON, World, header, merged, product};
 
 on_both_databases! {
     a_kit_is_not_for_sale_while_a_part_is_archived
@@ -21,20 +22,20 @@ on_both_databases! {
 async fn create(shop: &Shop, sku: &str, fields: Value) -> Value {
     let body = merged(product(sku, "active"), &json!({"slug": sku.to_lowercase()}));
     let body = merged(body, &fields);
-    shop.post("/v1/products", None, body).created().await
+    shop.create_product(body).await
 }
 
 /// Reserves and confirms units, and returns the path of the order.
 async fn order(shop: &Shop, sku: &str, quantity: i64) -> String {
     let path = shop.create_reservation(sku, quantity).await;
     let confirm = format!("{path}/confirm");
-    shop.post(&confirm, None, json!({})).ok().await;
+    shop.send(Method::POST, &confirm, json!({})).ok().await;
     path
 }
 
 async fn ship(shop: &Shop, order: &str) {
     let fulfill = format!("{order}/fulfill");
-    shop.post(&fulfill, Some(order), json!({})).ok().await;
+    shop.post_once(&fulfill, Some(order), json!({})).ok().await;
 }
 
 /// Books a damaged unit at a location that is not sellable.
@@ -44,17 +45,25 @@ async fn receive_damaged(shop: &Shop, sku: &str) {
         .created()
         .await;
     let path = format!("/v1/stock/{sku}/adjustments");
-    shop.post(&path, None, json!({"delta": 1, "location": "damaged"}))
-        .ok()
-        .await;
+    shop.send(
+        Method::POST,
+        &path,
+        json!({"delta": 1, "location": "damaged"}),
+    )
+    .ok()
+    .await;
 }
 
-async fn a_kit_is_not_for_sale_while_a_part_is_archived(shop: Shop) {
+async fn a_kit_is_not_for_sale_while_a_part_is_archived(world: World) {
+    let shop = stock_shop(world).await;
     create(&shop, "KIT", json!({"components": one_line("LAMP", 1)})).await;
     shop.receive("LAMP", 9).await;
     let cart = shop.create_reservation("KIT", 1).await;
     let brief = json!({"lines": one_line("KIT", 1), "ttl_seconds": 1});
-    let late = shop.post("/v1/reservations", None, brief).created().await;
+    let late = shop
+        .send(Method::POST, "/v1/reservations", brief)
+        .created()
+        .await;
     let late = format!("/v1/reservations/{}", id_of(&late));
     shop.assert_availability("KIT", "in_stock").await;
 
@@ -66,15 +75,15 @@ async fn a_kit_is_not_for_sale_while_a_part_is_archived(shop: Shop) {
     // The lifetime is longer than the time for which a status is cached.
     eventually("the cart expires", SOON, || async {
         shop.world.stock.expire_due(10).await.unwrap();
-        shop.get(&late).ok().await["state"] == "expired"
+        shop.get(&late).await["state"] == "expired"
     })
     .await;
     let pay_late = format!("{late}/confirm");
     for response in [
         shop.reserve(None, one_line("KIT", 1)).await,
-        shop.patch(&cart, json!({"lines": one_line("KIT", 2)}))
+        shop.amend(&cart, json!({"lines": one_line("KIT", 2)}))
             .await,
-        shop.post(&pay_late, None, json!({})).await,
+        shop.send(Method::POST, &pay_late, json!({})).await,
     ] {
         let problem = async { response }.refused(409, "insufficient-stock").await;
         assert_eq!(problem["lines"][0]["reason"], "not_for_sale");
@@ -83,21 +92,21 @@ async fn a_kit_is_not_for_sale_while_a_part_is_archived(shop: Shop) {
     shop.edit_product("LAMP", json!({"status": "draft"}))
         .ok()
         .await;
-    shop.post(&pay_late, None, json!({})).ok().await;
+    shop.send(Method::POST, &pay_late, json!({})).ok().await;
     shop.create_reservation("KIT", 1).await;
     shop.assert_availability("KIT", "in_stock").await;
 }
 
-async fn availability_is_checked_for_a_quantity(shop: Shop) {
+async fn availability_is_checked_for_a_quantity(world: World) {
+    let shop = stock_shop(world).await;
     create(&shop, "FIVE", json!({"components": one_line("LAMP", 5)})).await;
     create(&shop, "DOZEN", json!({"components": one_line("LAMP", 12)})).await;
     shop.receive("LAMP", 9).await;
     shop.receive("OLD", 1).await;
     shop.patch("/v1/stock/VASE", json!({"backorder_limit": 11}))
-        .ok()
         .await;
     let path = |query: &str| format!("/v1/availability?{query}");
-    let public = |query: &str| shop.world.get(&path(query)).fetch();
+    let public = |query: &str| shop.visit(&path(query)).fetch();
     let verdicts = |offers: Value| -> Value {
         let items = offers["items"].as_array().unwrap().iter();
         items.map(|item| item["can_order"].clone()).collect()
@@ -130,7 +139,7 @@ async fn availability_is_checked_for_a_quantity(shop: Shop) {
     let problem = public(large).refused(403, "forbidden").await;
     assert_eq!(problem["skus"], json!(["VASE", "FIVE"]));
     assert_eq!(
-        verdicts(shop.get(&path(large)).ok().await),
+        verdicts(shop.get(&path(large)).await),
         json!([true, false, true, false])
     );
     for query in [
@@ -143,7 +152,8 @@ async fn availability_is_checked_for_a_quantity(shop: Shop) {
     }
 }
 
-async fn writing_off_units_needs_the_scope_for_stock(shop: Shop) {
+async fn writing_off_units_needs_the_scope_for_stock(world: World) {
+    let shop = stock_shop(world).await;
     let cup = create(&shop, "CUP", json!({})).await;
     receive_damaged(&shop, "CUP").await;
     shop.receive("LAMP", 30).await;
@@ -154,15 +164,8 @@ async fn writing_off_units_needs_the_scope_for_stock(shop: Shop) {
         ..Default::default()
     };
     shop.world.stock.adjust(leftover, None).await.unwrap();
-    let key = shop
-        .world
-        .key(&[Scope::CatalogWrite, Scope::StockRead])
-        .await;
-    let writer = shop.key;
-    let editor = Shop {
-        key,
-        world: shop.world,
-    };
+    let writer = shop.client;
+    let editor = Shop::with_scopes(shop.world, &[Scope::CatalogWrite, Scope::StockRead]).await;
     let mug = json!({"sku": "MUG", "regular_price": 900});
     let replace = json!({"remove_variants": [cup["variants"][0]["id"]], "variants": [mug]});
     for (response, sku) in [
@@ -177,7 +180,7 @@ async fn writing_off_units_needs_the_scope_for_stock(shop: Shop) {
         let problem = async { response }.refused(403, "forbidden").await;
         assert_eq!([&problem["scope"], &problem["sku"]], ["stock:write", sku]);
     }
-    assert_eq!(editor.get("/v1/stock/CUP").ok().await["unsellable"], 1);
+    assert_eq!(editor.get("/v1/stock/CUP").await["unsellable"], 1);
     editor
         .edit_product("LAMP", json!({"sku": "LIGHT"}))
         .ok()
@@ -189,7 +192,7 @@ async fn writing_off_units_needs_the_scope_for_stock(shop: Shop) {
     );
 
     let shop = Shop {
-        key: writer,
+        client: writer,
         ..editor
     };
     shop.edit_product("VASE", json!({"sku": "LEFT"})).ok().await;
@@ -200,7 +203,8 @@ async fn writing_off_units_needs_the_scope_for_stock(shop: Shop) {
     shop.assert_sound().await;
 }
 
-async fn a_bundle_or_an_untracked_product_stays_until_its_orders_ship(shop: Shop) {
+async fn a_bundle_or_an_untracked_product_stays_until_its_orders_ship(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 1).await;
     for (sku, fields) in [
         ("KIT", json!({"components": one_line("LAMP", 1)})),
@@ -228,37 +232,38 @@ async fn a_bundle_or_an_untracked_product_stays_until_its_orders_ship(shop: Shop
     shop.assert_sound().await;
 }
 
-async fn a_save_renames_an_order_and_accepts_a_short_count(shop: Shop) {
+async fn a_save_renames_an_order_and_accepts_a_short_count(world: World) {
+    let shop = stock_shop(world).await;
     let cup = create(&shop, "CUP", json!({})).await;
     shop.receive("CUP", 5).await;
     let order = order(&shop, "CUP", 3).await;
     let save = |on_hand: i64| {
         let stock = json!({"on_hand": on_hand, "expected": 5});
         let variant = json!({"id": cup["variants"][0]["id"], "sku": "MUG", "stock": stock});
-        let request = shop.world.request(Method::PUT, "/v1/products/cup");
-        let request = request.bearer_auth(&shop.key).header("if-match", "*");
+        let request = shop.request(Method::PUT, "/v1/products/cup");
+        let request = request.header("if-match", "*");
         request.json(&json!({"variants": [variant]})).fetch()
     };
     save(-1).invalid_at("/variants/0/stock/on_hand").await;
     save(2).ok().await;
     assert_eq!(shop.quantities("MUG").await, (2, 3, -1));
-    assert_eq!(shop.get(&order).ok().await["lines"][0]["sku"], "MUG");
+    assert_eq!(shop.get(&order).await["lines"][0]["sku"], "MUG");
     shop.receive("MUG", 1).await;
     ship(&shop, &order).await;
     assert_eq!(shop.quantities("MUG").await, (0, 0, 0));
     shop.assert_sound().await;
 }
 
-async fn lists_and_the_feed_show_shortages_backorders_and_unsellable_units(shop: Shop) {
+async fn lists_and_the_feed_show_shortages_backorders_and_unsellable_units(world: World) {
+    let shop = stock_shop(world).await;
     let reader = shop
         .world
         .key(&[Scope::ChangesRead, Scope::StockRead])
         .await;
-    let now = shop.world.get_as(&reader, "/v1/changes?after=now");
+    let now = shop.get_as(&reader, "/v1/changes?after=now");
     let now = now.fetch().ok().await;
     receive_damaged(&shop, "OLD").await;
     shop.patch("/v1/stock/VASE", json!({"backorder_limit": 2}))
-        .ok()
         .await;
     order(&shop, "VASE", 1).await;
     shop.receive("LAMP", 2).await;
@@ -282,12 +287,11 @@ async fn lists_and_the_feed_show_shortages_backorders_and_unsellable_units(shop:
 
     let after = now["next_cursor"].as_str().unwrap();
     let feed = format!("/v1/changes?topic=shortage&after={after}");
-    let changes = shop.world.get_as(&reader, &feed).fetch().ok().await;
+    let changes = shop.get_as(&reader, &feed).fetch().ok().await;
     assert_eq!(changes["items"].as_array().map(Vec::len), Some(1));
     assert_eq!(changes["items"][0]["key"], "LAMP");
     let key = shop.world.key(&[Scope::ChangesRead]).await;
-    shop.world
-        .get_as(&key, &feed)
+    shop.get_as(&key, &feed)
         .fetch()
         .refused(403, "forbidden")
         .await;

@@ -1,9 +1,12 @@
 //! Everyday reports from a warehouse, after each of which the shop must sell exactly what is on its shelves.
 
+use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_testkit::{Pending as _, on_both_databases};
 
-use super::shop::{Shop, one_line};
-use crate::world::Pending as _;
+use super::shop::{one_line, stock_shop};
+use crate::shop::Shop;
+use crate::world::World;
 
 on_both_databases! {
     a_count_of_unshipped_units_does_not_sell_them_again
@@ -22,7 +25,8 @@ async fn assert_sold_out(shop: &Shop) {
     shop.assert_sound().await;
 }
 
-async fn a_count_of_unshipped_units_does_not_sell_them_again(shop: Shop) {
+async fn a_count_of_unshipped_units_does_not_sell_them_again(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 5).await;
     shop.create_order("LAMP", 5).await;
     let counted = shop.count(json!({"sku": "LAMP", "on_hand": 5})).await;
@@ -30,7 +34,8 @@ async fn a_count_of_unshipped_units_does_not_sell_them_again(shop: Shop) {
     assert_sold_out(&shop).await;
 }
 
-async fn a_count_of_zero_stops_the_sale_and_the_cart(shop: Shop) {
+async fn a_count_of_zero_stops_the_sale_and_the_cart(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 10).await;
     let cart = shop.create_reservation("LAMP", 1).await;
     shop.count(json!({"sku": "LAMP", "on_hand": 0})).await;
@@ -41,9 +46,9 @@ async fn a_count_of_zero_stops_the_sale_and_the_cart(shop: Shop) {
     assert_sold_out(&shop).await;
 }
 
-async fn nightly_counts_do_not_renew_the_backorder_limit(shop: Shop) {
+async fn nightly_counts_do_not_renew_the_backorder_limit(world: World) {
+    let shop = stock_shop(world).await;
     shop.patch("/v1/stock/LAMP", json!({"backorder_limit": 2}))
-        .ok()
         .await;
     shop.create_order("LAMP", 2).await;
     for _night in 0..2 {
@@ -55,10 +60,10 @@ async fn nightly_counts_do_not_renew_the_backorder_limit(shop: Shop) {
     }
 }
 
-async fn backorders_that_another_location_ships_leave_no_debt(shop: Shop) {
+async fn backorders_that_another_location_ships_leave_no_debt(world: World) {
+    let shop = stock_shop(world).await;
     shop.create_location("berlin", true).await;
     shop.patch("/v1/stock/LAMP", json!({"backorder_limit": 2}))
-        .ok()
         .await;
     let order = shop.create_order("LAMP", 2).await;
     assert_eq!(shop.adjust_at("LAMP", "berlin", 10).await["available"], 8);
@@ -71,28 +76,30 @@ async fn backorders_that_another_location_ships_leave_no_debt(shop: Shop) {
     shop.assert_sound().await;
 }
 
-async fn returns_at_an_unsellable_location_are_not_sold(shop: Shop) {
+async fn returns_at_an_unsellable_location_are_not_sold(world: World) {
+    let shop = stock_shop(world).await;
     shop.create_location("damaged", false).await;
     shop.receive("LAMP", 2).await;
     let order = shop.create_reservation("LAMP", 2).await;
     shop.settle(&order, "fulfill").ok().await;
     let returned = json!({"lines": one_line("LAMP", 2), "location": "damaged"});
-    shop.post(&format!("{order}/returns"), None, returned)
+    shop.send(Method::POST, &format!("{order}/returns"), returned)
         .ok()
         .await;
     assert_eq!(shop.quantities("LAMP").await, (0, 0, 0));
-    assert_eq!(shop.get("/v1/stock/LAMP").ok().await["unsellable"], 2);
+    assert_eq!(shop.get("/v1/stock/LAMP").await["unsellable"], 2);
     assert_sold_out(&shop).await;
 
     let repaired = json!({"from": "damaged", "to": "default", "quantity": 1});
     let stock = shop
-        .post("/v1/stock/LAMP/transfers", None, repaired)
+        .send(Method::POST, "/v1/stock/LAMP/transfers", repaired)
         .ok()
         .await;
     assert_eq!([&stock["available"], &stock["unsellable"]], [1, 1]);
 }
 
-async fn a_count_without_a_location_stays_ambiguous_after_a_warehouse_sells_out(shop: Shop) {
+async fn a_count_without_a_location_stays_ambiguous_after_a_warehouse_sells_out(world: World) {
+    let shop = stock_shop(world).await;
     shop.create_location("berlin", true).await;
     shop.adjust_at("LAMP", "berlin", 3).await;
     let order = shop.create_reservation("LAMP", 3).await;
@@ -102,7 +109,8 @@ async fn a_count_without_a_location_stays_ambiguous_after_a_warehouse_sells_out(
     assert_sold_out(&shop).await;
 }
 
-async fn a_late_count_keeps_the_shipments_since_its_time(shop: Shop) {
+async fn a_late_count_keeps_the_shipments_since_its_time(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 10).await;
     let order = shop.create_reservation("LAMP", 5).await;
     let before_shipping = shop.settle(&order, "confirm").ok().await["confirmed_at"].take();
@@ -119,7 +127,8 @@ async fn a_late_count_keeps_the_shipments_since_its_time(shop: Shop) {
     shop.assert_sound().await;
 }
 
-async fn short_skus_and_their_orders_are_listed_until_units_arrive(shop: Shop) {
+async fn short_skus_and_their_orders_are_listed_until_units_arrive(world: World) {
+    let shop = stock_shop(world).await;
     shop.receive("LAMP", 3).await;
     shop.receive("VASE", 1).await;
     let older = shop.create_order("LAMP", 1).await;

@@ -4,35 +4,26 @@ use std::time::Duration;
 
 use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, id_of};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, Pending as _, World, header, id_of};
+use crate::shop::Shop;
+use crate::world::{World, header, product};
 
-/// A server with three products, and a key with all scopes for stock.
-pub(super) struct Shop {
-    pub(super) world: World,
-    pub(super) key: String,
-}
-
-impl FromWorld for Shop {
-    async fn from_world(world: World) -> Self {
-        let scopes = [Scope::CatalogWrite, Scope::StockRead, Scope::StockWrite];
-        let key = world.key(&scopes).await;
-        for (sku, status) in [("LAMP", "active"), ("VASE", "active"), ("OLD", "archived")] {
-            world.product(&key, sku, status).await;
-        }
-        Self { world, key }
+/// Sells three products, and has an API key with all scopes for stock.
+pub(super) async fn stock_shop(world: World) -> Shop {
+    let scopes = [Scope::CatalogWrite, Scope::StockRead, Scope::StockWrite];
+    let shop = Shop::with_scopes(world, &scopes).await;
+    for (sku, status) in [("LAMP", "active"), ("VASE", "active"), ("OLD", "archived")] {
+        shop.create_product(product(sku, status)).await;
     }
+    shop
 }
 
 impl Shop {
-    pub(super) async fn get(&self, path: &str) -> Response {
-        self.world.get_as(&self.key, path).fetch().await
-    }
-
-    pub(super) async fn post(&self, path: &str, key: Option<&str>, body: Value) -> Response {
-        let request = self.world.post_as(&self.key, path);
+    /// Sends a `POST` with an optional idempotency key.
+    pub(super) async fn post_once(&self, path: &str, key: Option<&str>, body: Value) -> Response {
+        let request = self.request(Method::POST, path);
         let request = match key {
             Some(key) => request.header("idempotency-key", key),
             None => request,
@@ -42,18 +33,22 @@ impl Shop {
 
     pub(super) async fn receive(&self, sku: &str, units: i64) -> Value {
         let path = format!("/v1/stock/{sku}/adjustments");
-        let response = self.post(&path, None, json!({"delta": units, "reason": "delivery"}));
+        let response = self.send(
+            Method::POST,
+            &path,
+            json!({"delta": units, "reason": "delivery"}),
+        );
         response.ok().await
     }
 
     pub(super) async fn reserve(&self, key: Option<&str>, lines: Value) -> Response {
         let body = json!({"lines": lines, "ttl_seconds": 60});
-        self.post("/v1/reservations", key, body).await
+        self.post_once("/v1/reservations", key, body).await
     }
 
     /// Sends a `PATCH`. For a reservation, its body is also its idempotency key.
-    pub(super) async fn patch(&self, path: &str, body: Value) -> Response {
-        let request = self.world.request(Method::PATCH, path);
+    pub(super) async fn amend(&self, path: &str, body: Value) -> Response {
+        let request = self.anonymous(Method::PATCH, path);
         let mut request = request.bearer_auth(&self.key).header("if-match", "*");
         if path.starts_with("/v1/reservations") {
             let key = stanchion_web::conditional::body_hash(body.to_string().as_bytes());
@@ -62,19 +57,10 @@ impl Shop {
         request.json(&body).fetch().await
     }
 
-    pub(super) async fn send(&self, method: Method, path: &str, body: Value) -> Response {
-        let request = self.world.request(method, path).bearer_auth(&self.key);
-        request.json(&body).fetch().await
-    }
-
     pub(super) async fn delete_product(&self, sku: &str) -> Response {
-        let found = self.get(&format!("/v1/products?sku={sku}")).ok().await;
+        let found = self.get(&format!("/v1/products?sku={sku}")).await;
         let path = format!("/v1/products/{}", id_of(&found["items"][0]));
-        self.world
-            .overwrite(Method::DELETE, &path)
-            .bearer_auth(&self.key)
-            .fetch()
-            .await
+        self.overwrite(Method::DELETE, &path).fetch().await
     }
 
     /// Checks all routes that show the availability of a product, whose slug is its SKU in lowercase. The cache and the search index
@@ -90,7 +76,7 @@ impl Shop {
                 &format!("{path} is {level}"),
                 Duration::from_secs(30),
                 || async {
-                    let shown = self.get(&path).ok().await;
+                    let shown = self.get(&path).await;
                     shown.pointer("/items/0").unwrap_or(&shown)["availability"] == level
                 },
             )
@@ -102,15 +88,16 @@ impl Shop {
         assert!(listed.as_array().unwrap().contains(&json!(sku)), "{listed}");
     }
 
-    pub(super) async fn assert_sound(&self) {
+    pub(crate) async fn assert_sound(&self) {
         let findings = stanchion_inventory::audit(&self.world.catalog, &self.world.stock, 10).await;
         assert_eq!(findings.unwrap(), []);
     }
 
     /// Applies a merge patch to the product with this SKU.
     pub(super) async fn edit_product(&self, sku: &str, patch: Value) -> Response {
-        let found = self.get(&format!("/v1/products?sku={sku}")).ok().await;
-        self.patch(
+        let found = self.get(&format!("/v1/products?sku={sku}")).await;
+        self.send(
+            Method::PATCH,
             &format!("/v1/products/{}", id_of(&found["items"][0])),
             patch,
         )
@@ -120,7 +107,7 @@ impl Shop {
     /// Sends NDJSON, and returns the lines of the response.
     pub(super) async fn post_ndjson(&self, path: &str, lines: &[Value]) -> Value {
         let body: Vec<String> = lines.iter().map(Value::to_string).collect();
-        let request = self.world.post_as(&self.key, path).body(body.join("\n"));
+        let request = self.request(Method::POST, path).body(body.join("\n"));
         let text = request
             .header("content-type", "application/x-ndjson")
             .read_text()
@@ -134,7 +121,7 @@ impl Shop {
     pub(super) async fn settle(&self, path: &str, action: &str) -> Response {
         let path = format!("{path}/{action}");
         let key = (action == "fulfill").then_some(&*path);
-        self.post(&path, key, json!({})).await
+        self.post_once(&path, key, json!({})).await
     }
 
     /// Reserves and confirms units of one SKU, and returns the path of the order.
@@ -153,7 +140,7 @@ impl Shop {
     pub(super) async fn adjust_at(&self, sku: &str, location: &str, delta: i64) -> Value {
         let path = format!("/v1/stock/{sku}/adjustments");
         let body = json!({"delta": delta, "location": location});
-        self.post(&path, None, body).ok().await
+        self.send(Method::POST, &path, body).ok().await
     }
 
     /// Sends one count, and returns the first line of the response.
@@ -177,7 +164,7 @@ impl Shop {
         let mut all = Vec::new();
         let mut cursor = String::new();
         loop {
-            let page = self.get(&format!("{path}&limit=1{cursor}")).ok().await;
+            let page = self.get(&format!("{path}&limit=1{cursor}")).await;
             all.extend(
                 page["items"]
                     .as_array()
@@ -194,7 +181,7 @@ impl Shop {
 
     /// Returns a SKU's units on hand, reserved and available.
     pub(super) async fn quantities(&self, sku: &str) -> (i64, i64, i64) {
-        let stock = self.get(&format!("/v1/stock/{sku}")).ok().await;
+        let stock = self.get(&format!("/v1/stock/{sku}")).await;
         let field = |name: &str| stock[name].as_i64().unwrap();
         (field("on_hand"), field("reserved"), field("available"))
     }

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Pending as _, eventually, on_both_databases};
 
-use super::shop::Shop;
-use crate::world::Pending as _;
+use super::shop::stock_shop;
+use crate::shop::Shop;
+use crate::world::World;
 
 on_both_databases! {
     the_default_threshold_reaches_existing_and_new_skus_in_both_directions
@@ -24,19 +25,18 @@ async fn set_default(shop: &Shop, low_stock: i64) {
     eventually(
         "the default is applied",
         Duration::from_secs(30),
-        || async {
-            shop.get(SETTINGS).ok().await == json!({"low_stock": low_stock, "applying": false})
-        },
+        || async { shop.get(SETTINGS).await == json!({"low_stock": low_stock, "applying": false}) },
     )
     .await;
 }
 
 async fn threshold(shop: &Shop, sku: &str) -> Value {
-    let stock = shop.get(&format!("/v1/stock/{sku}")).ok().await;
+    let stock = shop.get(&format!("/v1/stock/{sku}")).await;
     json!([stock["low_stock"], stock["has_own_low_stock"]])
 }
 
-async fn the_default_threshold_reaches_existing_and_new_skus_in_both_directions(shop: Shop) {
+async fn the_default_threshold_reaches_existing_and_new_skus_in_both_directions(world: World) {
+    let shop = stock_shop(world).await;
     for sku in ["LAMP", "VASE"] {
         shop.edit_product(sku, json!({"slug": sku.to_lowercase()}))
             .ok()
@@ -63,24 +63,22 @@ async fn the_default_threshold_reaches_existing_and_new_skus_in_both_directions(
     shop.assert_sound().await;
 }
 
-async fn a_sku_keeps_its_own_threshold_until_it_is_reset(shop: Shop) {
+async fn a_sku_keeps_its_own_threshold_until_it_is_reset(world: World) {
+    let shop = stock_shop(world).await;
     // The same value as the default is the SKU's own too.
     for sku in ["LAMP", "VASE"] {
         shop.receive(sku, 1).await;
         shop.patch(&format!("/v1/stock/{sku}"), json!({"low_stock": 0}))
-            .ok()
             .await;
     }
     set_default(&shop, 5).await;
     shop.patch("/v1/stock/LAMP", json!({"backorder_limit": 1}))
-        .ok()
         .await;
     shop.edit_product("LAMP", json!({"sku": "LIGHT"}))
         .ok()
         .await;
     assert_eq!(threshold(&shop, "LIGHT").await, json!([0, true]));
     shop.patch("/v1/stock/LIGHT", json!({"low_stock": null}))
-        .ok()
         .await;
     assert_eq!(threshold(&shop, "LIGHT").await, json!([5, false]));
 
@@ -90,7 +88,8 @@ async fn a_sku_keeps_its_own_threshold_until_it_is_reset(shop: Shop) {
     assert_eq!(threshold(&shop, "VASE").await, json!([5, false]));
 }
 
-async fn a_sku_that_starts_with_untracked_orders_gets_the_default_threshold(shop: Shop) {
+async fn a_sku_that_starts_with_untracked_orders_gets_the_default_threshold(world: World) {
+    let shop = stock_shop(world).await;
     set_default(&shop, 5).await;
     let track = |is_on: bool| shop.edit_product("LAMP", json!({"track_stock": is_on}));
     track(false).ok().await;

@@ -8,12 +8,13 @@ use std::collections::BTreeSet;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_kernel::Entropy;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
 use super::model::{DAY, Entry, MARKETS, Market, Sale, State, money, prior_price};
-use super::{Shop, put_market};
-use crate::world::{Fetch as _, Pending as _, SOON, each, id_of};
+use super::{pass_days, put_market};
+use crate::shop::Shop;
+use crate::world::{SOON, each};
 
 on_both_databases! {
     random_changes_give_the_prices_of_a_naive_model
@@ -63,7 +64,7 @@ impl Run {
                 variants.push(json!({"sku": sku(number), "options": {"Size": sku(number)}, "regular_price": 2900}));
             }
             let product = json!({"slug": slug, "name": slug, "status": "active", "currency": "EUR", "variants": variants});
-            let created = run.shop.create(product).await;
+            let created = run.shop.create_product(product).await;
             for variant in created["variants"].as_array().unwrap() {
                 run.variant_paths
                     .push(format!("/v1/variants/{}", id_of(variant)));
@@ -131,7 +132,7 @@ impl Run {
     /// Also changes every product and market, so that the cache and the index read the moved times.
     async fn pass_days(&mut self) {
         let days = self.pick(&[1, 3, 6, 7, 12, 30, 45]);
-        self.shop.pass_days(days).await;
+        pass_days(&self.shop, days).await;
         self.state.time += days * DAY;
         for (slug, _) in PRODUCTS {
             let name = json!({"name": format!("{slug} {}", self.state.time)});
@@ -169,7 +170,7 @@ impl Run {
             "rounding": market.ending.map(|ending| json!({"step": 100, "ending": ending})),
             "follows_sales": market.follows_sales,
         });
-        put_market(&self.shop.world, &self.shop.editor, key, fields).await;
+        put_market(&self.shop, key, fields).await;
         self.record();
     }
 
@@ -232,7 +233,7 @@ impl Run {
         let undo = json!({"operation": {"type": "undo", "action_id": actions["items"][0]["id"]}});
         let world = &self.shop.world;
         world
-            .post_as(&self.shop.editor, "/v1/actions")
+            .post_as(&self.shop.key, "/v1/actions")
             .json(&undo)
             .fetch()
             .expect_json(StatusCode::ACCEPTED)
@@ -334,7 +335,7 @@ impl Run {
     }
 
     async fn read(&self, path: &str) -> Value {
-        self.shop.world.get_as(&self.dealer, path).read_json().await
+        self.shop.get_as(&self.dealer, path).read_json().await
     }
 
     /// Returns what [`shown`] must find for these variants.

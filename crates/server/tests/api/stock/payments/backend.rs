@@ -2,11 +2,12 @@
 
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, Pending as _, eventually};
 
 use super::{Event, Fault};
-use crate::stock::shop::{Shop, one_line};
-use crate::world::{Fetch as _, Pending as _, SOON, header};
+use crate::shop::Shop;
+use crate::stock::shop::one_line;
+use crate::world::{SOON, header};
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Recipe {
@@ -72,20 +73,20 @@ impl<'a> Backend<'a> {
             Event::HoldRunsOut => {
                 eventually("the hold has run out", SOON, || async {
                     shop.world.stock.expire_due(10).await.unwrap();
-                    shop.get(&self.path).ok().await["state"] != "held"
+                    shop.get(&self.path).await["state"] != "held"
                 })
                 .await;
             }
             Event::RivalReserves => {
                 let cart = json!({"lines": one_line(self.sku, 2)});
                 assert_status(
-                    &shop.post("/v1/reservations", Some(key), cart).await,
+                    &shop.post_once("/v1/reservations", Some(key), cart).await,
                     &[201, 409],
                 );
             }
             Event::Adjust(delta) => {
                 let path = format!("/v1/stock/{}/adjustments", self.sku);
-                shop.post(&path, Some(key), json!({"delta": delta}))
+                shop.post_once(&path, Some(key), json!({"delta": delta}))
                     .ok()
                     .await;
             }
@@ -104,7 +105,7 @@ impl<'a> Backend<'a> {
 
     /// Compares the reservation with the provider's sessions.
     pub(super) async fn check(&self) -> Result<Value, Fault> {
-        let reservation = self.shop.get(&self.path).ok().await;
+        let reservation = self.shop.get(&self.path).await;
         let state = &reservation["state"];
         let is_order = state == "confirmed" || state == "fulfilled";
         if self.has(Status::Kept) && !is_order && !self.is_canceled {
@@ -140,7 +141,7 @@ impl<'a> Backend<'a> {
         let cart = json!({"lines": one_line(self.sku, 1), "ttl_seconds": self.ttl_seconds});
         let response = self
             .shop
-            .post("/v1/reservations", Some(self.sku), cart)
+            .post_once("/v1/reservations", Some(self.sku), cart)
             .await;
         assert_status(&response, &[201]);
         self.path = header(&response, "location");
@@ -207,7 +208,8 @@ impl<'a> Backend<'a> {
         let mut etag = self.sessions[index].etag.clone();
         let mut response = self.step("confirm", &etag).await;
         if response.status() == StatusCode::PRECONDITION_FAILED {
-            let (current, current_etag) = with_etag(self.shop.get(&self.path).await).await;
+            let (current, current_etag) =
+                with_etag(self.shop.request(Method::GET, &self.path).fetch().await).await;
             if current["confirmed_at"].is_string() {
                 return true;
             }
@@ -253,8 +255,7 @@ impl<'a> Backend<'a> {
     async fn step(&self, action: &str, etag: &str) -> Response {
         let path = format!("{}/{action}", self.path);
         self.shop
-            .world
-            .post_as(&self.shop.key, &path)
+            .request(Method::POST, &path)
             .header("if-match", etag)
             .fetch()
             .await
@@ -263,14 +264,12 @@ impl<'a> Backend<'a> {
     /// Sends a merchant's request, which must succeed.
     async fn record(&self, action: &str, key: &str, body: Value) {
         let path = format!("{}/{action}", self.path);
-        self.shop.post(&path, Some(key), body).ok().await;
+        self.shop.post_once(&path, Some(key), body).ok().await;
     }
 
     fn patch(&self, key: &str, body: &Value) -> RequestBuilder {
         self.shop
-            .world
             .request(Method::PATCH, &self.path)
-            .bearer_auth(&self.shop.key)
             .header("idempotency-key", key)
             .json(body)
     }

@@ -4,8 +4,12 @@ use std::time::Duration;
 
 use serde_json::json;
 use stanchion_stock::{Adjust, Confirm, Lines, Reserve};
+use stanchion_testkit::on_both_databases;
 
-use super::super::shop::{Shop, one_line};
+use super::super::shop::{one_line, stock_shop};
+use super::{backdate, catch_up, create_product, read_report};
+use crate::shop::Shop;
+use crate::world::World;
 
 const STEPS_A_DAY: u64 = 2;
 const STEPS: u64 = 42 * STEPS_A_DAY;
@@ -53,12 +57,12 @@ const ARTICLES: [Article; 4] = [
 
 on_both_databases! { the_reorder_list_finds_the_true_demand }
 
-async fn the_reorder_list_finds_the_true_demand(shop: Shop) {
+async fn the_reorder_list_finds_the_true_demand(world: World) {
+    let shop = stock_shop(world).await;
     for article in &ARTICLES {
-        shop.create_product(article.sku, json!({})).await;
+        create_product(&shop, article.sku, json!({})).await;
     }
-    shop.create_product("KIT", json!({"components": one_line("PART", 2)}))
-        .await;
+    create_product(&shop, "KIT", json!({"components": one_line("PART", 2)})).await;
     for step in 0..STEPS {
         // These are the customers since the last step, so they come before its deliveries.
         if step > 0 {
@@ -73,15 +77,18 @@ async fn the_reorder_list_finds_the_true_demand(shop: Shop) {
                 shop.world.stock.adjust(delivery, None).await.unwrap();
             }
         }
-        shop.backdate(Duration::from_hours(24 / STEPS_A_DAY * (STEPS - step)))
-            .await;
+        backdate(
+            &shop,
+            Duration::from_hours(24 / STEPS_A_DAY * (STEPS - step)),
+        )
+        .await;
         // The first run finds two weeks in the ledger, and each later one continues from there.
         if step >= 28 && step % 5 == 0 {
-            shop.catch_up().await;
+            catch_up(&shop).await;
         }
     }
 
-    let report = shop.report("reorder?days=60").await;
+    let report = read_report(&shop, "reorder?days=60").await;
     let items = report["items"].as_array().unwrap();
     assert_eq!(items.len(), ARTICLES.len(), "{report}");
     for article in &ARTICLES {
