@@ -5,7 +5,7 @@ use std::time::Duration;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
-use stanchion_testkit::{Fetch as _, assert_contains, hold, problem};
+use stanchion_testkit::{Fetch as _, assert_contains, hold, problem, small_or_large};
 use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::NewKey;
 
@@ -103,7 +103,8 @@ async fn a_revoked_key_cannot_continue_to_wait_for_jobs() {
 async fn a_revoked_key_cannot_continue_an_export() {
     let world = World::start().await;
     let key = world.key(&[Scope::CatalogWrite]).await;
-    // More than the buffers of the sockets contain.
+    // Each product has 256 kB, so the export is larger than the buffers of the sockets.
+    let count = small_or_large(32, 80);
     let text = "x".repeat(1_000);
     let attributes: Value = (0..4)
         .map(|n| (format!("a{n}"), json!(vec![&text; 64])))
@@ -117,8 +118,8 @@ async fn a_revoked_key_cannot_continue_an_export() {
         .post_as(&key, "/v1/catalog/import")
         .header("content-type", "application/x-ndjson")
         .timeout(Duration::from_secs(60))
-        .body((0..80).map(line).collect::<String>());
-    assert_eq!(import.read_json().await["summary"]["created"], 80);
+        .body((0..count).map(line).collect::<String>());
+    assert_eq!(import.read_json().await["summary"]["created"], count);
     let export = world.get_as(&key, "/v1/catalog/export");
     let export = export.fetch().await;
     assert_eq!(export.status(), StatusCode::OK);

@@ -7,7 +7,7 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_stock::{Adjust, Lines, Reserve};
 use stanchion_testkit::data::{RETAIL_PRODUCTS, retail_products};
-use stanchion_testkit::{Fetch as _, on_both_databases, problem};
+use stanchion_testkit::{Fetch as _, on_both_databases, problem, small_or_large};
 use stanchion_web::auth::Scope;
 
 use crate::world::{World, product};
@@ -163,11 +163,15 @@ async fn the_content_of_an_import_decides_on_its_options() {
 }
 
 async fn an_import_can_be_exported(world: World) {
-    let (_, products) = retail_products();
+    // Even the small catalog is more than one page of an export.
+    let count = small_or_large(300, RETAIL_PRODUCTS);
+    let (_, all) = retail_products();
+    let lines = all.split_inclusive(|byte| *byte == b'\n');
+    let products = lines.take(count).collect::<Vec<_>>().concat();
     let key = world.key(&[Scope::CatalogWrite]).await;
     let first = import(&world, &key, products.clone()).await;
     let summary = &first.last().unwrap()["summary"];
-    assert_eq!(summary["lines"], RETAIL_PRODUCTS, "{summary}");
+    assert_eq!(summary["lines"], count, "{summary}");
     let failed = summary["failed"].as_u64().unwrap();
     assert_eq!(first.len() as u64, failed + 1, "a line for each bad line");
     let exported = export(&world, &key).await;

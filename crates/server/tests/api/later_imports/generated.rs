@@ -5,11 +5,12 @@ use proptest::prelude::any;
 use proptest::strategy::{Strategy as _, ValueTree as _};
 use proptest::test_runner::TestRunner;
 use serde_json::Value;
+use stanchion_testkit::small_or_large;
 
 use super::{clear, import, read_variants};
 use crate::shop::Shop;
 
-/// Number of shops of each format. Raise it after a change of the import.
+/// Number of shops of each format in a large run. Raise it after a change of the import.
 const SHOPS: u32 = 4;
 /// Number of subsets of the columns of each shop.
 const SUBSETS: usize = 25;
@@ -135,7 +136,7 @@ async fn check(header: &str, identifying: usize, product: Generator) {
     let shop = Shop::start().await;
     let mut runner = TestRunner::deterministic();
     let all: Vec<_> = (0..header.split(',').count()).collect();
-    for _ in 0..SHOPS {
+    for _ in 0..small_or_large(1, SHOPS) {
         let numbers = vec(any::<u16>(), 2_000).new_tree(&mut runner).unwrap();
         let mut dice = Random(numbers.current().into_iter());
         let products: Vec<_> = (0..5).map(|n| product(&mut dice, n)).collect();

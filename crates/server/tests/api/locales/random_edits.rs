@@ -15,6 +15,7 @@ use crate::shop::Shop;
 
 on_both_databases! {
     random_edits_change_only_the_texts_that_they_name
+    #[ignore = "slow"]
     slow_many_random_edits_change_only_the_texts_that_they_name
 }
 

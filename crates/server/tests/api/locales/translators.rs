@@ -374,29 +374,54 @@ async fn a_locked_product_is_reported_as_busy() {
     assert_eq!(counts(&upload(&shop, &file).fetch().ok().await), [2, 9, 0]);
 }
 
+/// Imports products with 210 categories, and with a color for each hundred.
+async fn import_lamps(shop: &Shop, count: usize, description: &str) {
+    let lines: Vec<String> = (0..count)
+        .map(|n| {
+            format!(
+                "s{n},Lamp {n},1,c{},Tone {},{description}",
+                n % 210,
+                n / 100
+            )
+        })
+        .collect();
+    let header = "sku,name,regular_price,categories,attribute:color,description";
+    shop.import(&format!("{header}\n{}\n", lines.join("\n")))
+        .await;
+}
+
+/// Translates all missing texts with one file, and checks their number.
+async fn translate_all(shop: &Shop, missing: u64) {
+    let report = upload(shop, fill_in(&download(shop).await))
+        .fetch()
+        .ok()
+        .await;
+    assert_eq!(counts(&report), [missing, 0, 0]);
+    assert_eq!(rows(shop, "&state=missing").await, json!([]));
+}
+
+/// The server reads up to 250 products at a time, and a page of the file ends after a megabyte.
 #[tokio::test]
+async fn a_catalog_is_translated_across_pages_and_batches() {
+    let shop = Shop::start().await;
+    fill(&shop).await;
+    import_lamps(&shop, 300, &"x".repeat(4_000)).await;
+    translate_all(&shop, 9 + 2 * 300 + 210 + 3).await;
+}
+
+/// One request reads at most 5,000 products, so even an empty page has a successor.
+#[tokio::test]
+#[ignore = "slow"]
 async fn slow_a_large_catalog_is_translated_across_pages_and_batches() {
     let shop = Shop::start().await;
     fill(&shop).await;
-    let lines: Vec<String> = (0..5_100)
-        .map(|n| format!("s{n},Lamp {n},1,c{},Tone {}", n % 210, n / 100))
-        .collect();
-    shop.import(&format!(
-        "sku,name,regular_price,categories,attribute:color\n{}\n",
-        lines.join("\n")
-    ))
-    .await;
+    import_lamps(&shop, 5_100, "").await;
     for query in ["state=outdated", "type=label"] {
         let page = shop.get(&format!("{PATH}?locale=fr&{query}")).await;
         assert_eq!(page["items"], json!([]));
         assert!(page["next_cursor"].is_string());
     }
-    let report = upload(&shop, fill_in(&download(&shop).await))
-        .fetch()
-        .ok()
-        .await;
-    assert_eq!(counts(&report), [9 + 5_100 + 210 + 51, 0, 0]);
-    assert_eq!(rows(&shop, "&state=missing").await, json!([]));
+    translate_all(&shop, 9 + 5_100 + 210 + 51).await;
 }
 
 async fn a_row_is_html_if_either_description_is(shop: Shop) {

@@ -19,6 +19,7 @@ use crate::world::World;
 
 on_both_databases! {
     the_payment_guide_survives_the_repeat_of_any_request_at_any_later_moment
+    #[ignore = "slow"]
     slow_the_payment_guide_survives_each_repeat_on_its_own
     giving_up_carts_with_release_loses_orders_and_takes_payments_for_released_carts
 }

@@ -8,7 +8,9 @@ use std::collections::BTreeSet;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_kernel::Entropy;
-use stanchion_testkit::{Fetch as _, Pending as _, eventually, id_of, on_both_databases};
+use stanchion_testkit::{
+    Fetch as _, Pending as _, eventually, id_of, on_both_databases, small_or_large,
+};
 use stanchion_web::auth::Scope;
 
 use super::model::{DAY, Entry, MARKETS, Market, Sale, State, money, prior_price};
@@ -18,6 +20,7 @@ use crate::world::{SOON, each};
 
 on_both_databases! {
     random_changes_give_the_prices_of_a_naive_model
+    #[ignore = "slow"]
     slow_many_random_changes_give_the_prices_of_a_naive_model
 }
 
@@ -27,7 +30,8 @@ const PRODUCTS: [(&str, &[usize]); 2] = [("tent", &[0, 1]), ("lamp", &[2])];
 const RATES: [u64; 3] = [103_500, 940, 105];
 
 async fn random_changes_give_the_prices_of_a_naive_model(shop: Shop) {
-    Run::start(shop, 1).await.finish(40).await;
+    let steps = small_or_large(12, 40);
+    Run::start(shop, 1).await.finish(steps).await;
 }
 
 async fn slow_many_random_changes_give_the_prices_of_a_naive_model(shop: Shop) {
