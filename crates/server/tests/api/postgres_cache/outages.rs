@@ -8,7 +8,7 @@ use sqlx::{Connection as _, PgConnection};
 use stanchion_store::feed::{Change, Kind, append};
 use stanchion_storefront::CatalogCache;
 use stanchion_testkit::{
-    Fetch as _, Postgres, PostgresOptions, assert_contains, eventually, problem,
+    Fetch as _, Postgres, PostgresOptions, assert_contains, eventually, problem, small_or_large,
 };
 use stanchion_web::auth::Scope;
 
@@ -206,12 +206,9 @@ async fn a_failed_lookup_of_a_sku_leaves_no_page_outdated() {
     );
 }
 
-/// Number of products that are read during an outage.
-const PRODUCTS: usize = 1_000;
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
+async fn cached_products_can_be_read_while_postgres_is_stopped() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let world = World::over(&postgres.url(), Options::default()).await;
     let keys = world.keys.clone();
@@ -219,14 +216,15 @@ async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
     tokio::spawn(world.stop.clone().run_until_cancelled_owned(follow));
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let reader = world.key(&[Scope::CatalogRead]).await;
-    let lines = (0..PRODUCTS).map(|n| product(&format!("LAMP-{n}"), "active").to_string() + "\n");
+    let count = small_or_large(100, 1_000);
+    let lines = (0..count).map(|n| product(&format!("LAMP-{n}"), "active").to_string() + "\n");
     let import = world.post_as(&writer, "/v1/catalog/import");
     let import = import.body(lines.collect::<String>());
     let import = import.header("content-type", "application/x-ndjson");
     let imported = import.fetch().await.text().await.unwrap();
-    assert_contains(&imported, "\"created\":1000");
+    assert_contains(&imported, &format!("\"created\":{count},"));
     let paths = paths(&world).await;
-    assert_eq!(paths.len(), 2 * PRODUCTS);
+    assert_eq!(paths.len(), 2 * count);
     for path in &paths {
         assert_eq!(world.get_as(&reader, path).status().await, StatusCode::OK);
     }
