@@ -61,4 +61,4 @@ pub use stanchion_kernel::{Clock, ManualClock};
 pub use tempfile::TempDir;
 pub use time_zone::time_zone_at_noon;
 pub use timeouts::GENEROUS_TIMEOUTS;
-pub use waiting::{eventually, hold, within};
+pub use waiting::{eventually, hold, patiently, within};

@@ -60,3 +60,27 @@ where
     };
     within(name, deadline + LAST_CHECK, checks).await;
 }
+
+/// Like [`eventually`], for a check that costs a lot of CPU time, such as a request to a server.
+///
+/// The pauses grow with the time waited, up to a quarter of a second. So the condition must stay true once it is.
+///
+/// # Panics
+/// Like [`eventually`].
+pub async fn patiently<F, Fut>(name: &str, deadline: Duration, mut condition: F)
+where
+    F: FnMut() -> Fut,
+    Fut: Future<Output = bool>,
+{
+    let clock = Clock::system();
+    let start = clock.monotonic();
+    let checks = async {
+        while !condition().await {
+            let waited = clock.monotonic().saturating_sub(start);
+            assert!(waited < deadline, "timeout after {waited:?}: {name}");
+            let pause = (waited / 4).clamp(Duration::from_millis(10), Duration::from_millis(250));
+            tokio::time::sleep(pause).await;
+        }
+    };
+    within(name, deadline + LAST_CHECK, checks).await;
+}
