@@ -123,5 +123,10 @@ pub struct Failure {
 
 /// Runs 30 days that depend only on the seed and on the shop's responses.
 pub async fn run(shop: &impl Shop, seed: u64) -> Summary {
-    days::run(shop, seed).await
+    run_days(shop, seed, 30).await
+}
+
+/// Like [`run`], for a shop that is too slow for a whole month.
+pub async fn run_days(shop: &impl Shop, seed: u64, days: usize) -> Summary {
+    days::run(shop, seed, days).await
 }

@@ -14,13 +14,12 @@ const PRODUCTS: [(&str, Supply); 4] = [
     ("LAMP", Supply::Regular { backorder_limit: 3 }),
     ("KAYAK", Supply::Preorder { owed: 0 }),
 ];
-const DAYS: usize = 30;
 const EVENTS_PER_DAY: usize = 23;
 /// Time between two events. Carts outlive one such pause, but not two.
 const PAUSE: Duration = Duration::from_mins(10);
 const NIGHT: Duration = Duration::from_hours(20);
 
-pub(super) async fn run<S: Shop>(shop: &S, seed: u64) -> Summary {
+pub(super) async fn run<S: Shop>(shop: &S, seed: u64, days: usize) -> Summary {
     let random = Entropy::seeded(seed);
     let summary = RefCell::default();
     let mut products = Vec::new();
@@ -30,7 +29,7 @@ pub(super) async fn run<S: Shop>(shop: &S, seed: u64) -> Summary {
         product.resupply(WAREHOUSE, 5).await;
         products.push(product);
     }
-    for day in 0..DAYS {
+    for day in 0..days {
         for product in &mut products {
             product.day = day;
             match random.below(4) {
