@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 use serde_json::json;
-use stanchion_testkit::{TempDir, eventually, in_repository};
+use stanchion_testkit::{id_of, in_repository, patiently};
 
 use crate::dashboard::{metrics_of_dashboard, metrics_of_expressions};
 use crate::jobs::JobsClient;
-use crate::process::{DEADLINE, directory_with_database, terminate};
-use crate::server::{Server, id_of, serve};
+use crate::process::{DEADLINE, terminate};
+use crate::server::Server;
+use crate::site::Site;
 use crate::work::{metrics_at, work};
 
 /// Rule files of `deploy/prometheus`, each with the chapter that contains its runbook.
@@ -171,13 +172,11 @@ async fn dashboard_and_alerts_use_only_metrics_that_exist() {
     let mut shown = client.server.text("/metrics").await;
     client.server.stop().await;
 
-    let directory = directory_with_database().await;
-    let supervisor = work(directory.path())
-        .args(["--min", "0", "--max", "1"])
-        .start();
+    let site = Site::on_sqlite().await;
+    let supervisor = work(site.path()).args(["--min", "0", "--max", "1"]).start();
     let line = supervisor.wait_for_line("metrics    http", DEADLINE).await;
     let counts = "stanchion_jobs_workers{";
-    eventually("the supervisor has metrics", DEADLINE, || async {
+    patiently("the supervisor has metrics", DEADLINE, || async {
         metrics_at(&line).await.contains(counts)
     })
     .await;
@@ -190,8 +189,8 @@ async fn dashboard_and_alerts_use_only_metrics_that_exist() {
 
 #[tokio::test]
 async fn the_alerts_on_the_service_use_only_metrics_that_exist() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::with_key(serve(directory.path())).await;
+    let site = Site::on_sqlite().await;
+    let server = Server::with_key(site.serve()).await;
     server
         .wait_for_metric(r#"stanchion_disk_available_bytes{directory="database"}"#)
         .await;
@@ -209,7 +208,7 @@ async fn the_alerts_on_the_service_use_only_metrics_that_exist() {
 #[ignore = "needs ElasticMQ"]
 async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
     use crate::dashboard::metrics_of_events_row;
-    use crate::events::shop::Shop;
+    use crate::deployment::Deployment;
     use stanchion_testkit::{Broker, BrokerKind, BrokerOptions};
 
     let broker = Broker::start(BrokerKind::ElasticMq, BrokerOptions::default()).await;
@@ -217,7 +216,7 @@ async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
     let config = format!(
         "webhooks.out = {{ url = '{url}', types = ['product.*'] }}\n[sources.in]\nurl = '{url}'\nformat = 'json'\nkind = 'copy'\nqueue = 'copies'"
     );
-    let shop = Shop::start(&config, None, broker.variables()).await;
+    let shop = Deployment::with_variables(&config, broker.variables()).await;
     shop.product("A-1").await;
     let claim = json!({"worker": "w", "wait_seconds": 20});
     let claimed = shop.post("/v1/queues/copies/claim", claim).await;

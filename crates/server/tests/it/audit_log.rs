@@ -1,28 +1,26 @@
 //! The audit log across commands, a stop and a restore.
 
 use serde_json::{Value, json};
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{assert_contains, id_of};
 
 use crate::process::{finish, new_key};
-use crate::server::{Server, id_of};
+use crate::server::Server;
 use crate::site::Site;
 
 #[tokio::test]
 async fn a_reader_keeps_its_cursor_across_a_restore_on_sqlite() {
-    read_across_a_restore(Site::new().migrated().await, Site::new()).await;
+    read_across_a_restore(Site::on_sqlite().await, Site::new()).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_reader_keeps_its_cursor_across_a_restore_on_postgres() {
-    let original = Site::on_postgres().await.migrated().await;
-    read_across_a_restore(original, Site::on_postgres().await).await;
+    let original = Site::on_postgres().await;
+    read_across_a_restore(original, Site::on_empty_postgres().await).await;
 }
 
 async fn serve(site: &Site, key: &str) -> Server {
-    let mut server = Server::start(site.serve()).await;
-    key.clone_into(&mut server.key);
-    server
+    Server::start(site.serve()).await.using(key)
 }
 
 /// Waits until the log has at least `count` entries after the cursor, and returns them.

@@ -88,7 +88,7 @@ fn expected() -> BTreeSet<(String, String)> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_sqlite() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let run = |sql: &str| site.connect().execute_batch(sql).expect("the script runs");
     run(&script(include_str!("audits/fill_sqlite.sql")));
     let meter = Meter::new("SQLite", movements(), PEAK_BYTES);

@@ -11,11 +11,12 @@ use reqwest::{Method, RequestBuilder};
 use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 use serde_json::{Value, json};
-use stanchion_media::demo::product_image;
-use stanchion_testkit::{Postgres, Process, S3, TempDir, assert_contains, eventually};
+use stanchion_testkit::{
+    Fetch as _, Postgres, Process, S3, TempDir, assert_contains, eventually, id_of, small_or_large,
+};
 
 use crate::process::{Arguments as _, DEADLINE, fail, finish, new_key, stanchion, succeed};
-use crate::server::{Fetch as _, Server, id_of, status};
+use crate::server::{Server, photo, status};
 use crate::site::Site;
 
 const SCOPES: &str = "catalog:read,catalog:write,stock:read,stock:write,jobs:admin,jobs:enqueue,jobs:work,limits:admin,ops";
@@ -55,6 +56,7 @@ fn process(directory: &Path, database: &str, arguments: &[&str]) -> Process {
     let media = format!("file:{}", media(database));
     stanchion(directory)
         .migrating(database)
+        .without_search()
         .env("STANCHION_MEDIA__STORE", media)
         .env("STANCHION_MEDIA__DIRECTORY", "work")
         .env("STANCHION_MEDIA__COLLECT_GRACE_SECONDS", "1")
@@ -69,16 +71,15 @@ fn restore_beside(directory: &Path, database: &str) -> Process {
 
 async fn serve(directory: &Path, database: &str, key: &str) -> Server {
     let arguments = ["serve", "--listen", "127.0.0.1:0"];
-    let mut server = Server::start(process(directory, database, &arguments)).await;
-    key.clone_into(&mut server.key);
-    server
+    Server::start(process(directory, database, &arguments))
+        .await
+        .using(key)
 }
 
-/// Creates a database with a key, and starts a server on it.
+/// Starts a server, which creates a missing database, and creates a key.
 async fn start(directory: &Path, database: &str) -> Server {
-    succeed(process(directory, database, &["migrate"])).await;
-    let key = new_key(process(directory, database, &[]), SCOPES).await;
-    serve(directory, database, &key).await
+    let server = Server::start(process(directory, database, &[]).serving()).await;
+    server.using(&new_key(process(directory, database, &[]), SCOPES).await)
 }
 
 async fn send(request: RequestBuilder) -> Value {
@@ -89,12 +90,12 @@ async fn send(request: RequestBuilder) -> Value {
 
 async fn upload(server: &Server, product: &str, number: u64) -> Value {
     let request = server.request(Method::POST, &format!("{product}/images"));
-    let request = request.body(product_image(number).expect("an image"));
+    let request = request.body(photo(number));
     send(request.header("content-type", "image/jpeg")).await
 }
 
 async fn etag(server: &Server, path: &str) -> String {
-    let response = server.anonymous(Method::GET, path).fetch().await;
+    let response = server.visit(path).fetch().await;
     let tag = response.headers()["etag"].to_str();
     tag.expect("a tag").to_owned()
 }
@@ -128,14 +129,12 @@ async fn fill_tent(server: &Server) -> [String; 3] {
     let image = format!("/v1/images/{image_id}");
     let is_rendered = |image: &Value| image["renditions"].as_array().map(Vec::len) == Some(6);
     server.until(&image, is_rendered).await;
-    server
-        .ok(Method::PATCH, &image, json!({"alt": "Zelt"}))
-        .await;
+    server.patch(&image, json!({"alt": "Zelt"})).await;
     let edit = json!({
         "slug": "moss-tent",
         "variants": [{"sku": "TENT", "regular_price": 14900}, {"sku": "TENT-M", "image_ids": [image_id]}],
     });
-    let edited = server.ok(Method::PATCH, &tent, edit).await;
+    let edited = server.patch(&tent, edit).await;
     assert_eq!(edited["variants"][1]["image_ids"], json!([image_id]));
     let view = server.anonymous(Method::POST, &format!("{tent}/views"));
     assert_eq!(status(view).await, 204);
@@ -150,8 +149,7 @@ async fn fill(server: &Server) -> Vec<String> {
     let outdoors = json!({"name": "Outdoors", "seo_title": "Outdoor gear", "seo_description": "Tents and more", "in_menu": false});
     server.put("/v1/categories/outdoors", outdoors).await;
     server
-        .ok(
-            Method::PATCH,
+        .patch(
             "/v1/categories/outdoors",
             json!({"slug": "outside", "rule": {"all": ["on_sale=true"]}}),
         )
@@ -202,20 +200,14 @@ async fn fill_inventory(server: &Server) -> [String; 7] {
     let mut kit = crate::server::product("KIT");
     kit["components"] = json!([{"sku": "LAMP", "quantity": 2}]);
     server.post("/v1/products", kit).await;
-    let limit = |units: i64| {
-        server.ok(
-            Method::PATCH,
-            "/v1/stock/LAMP",
-            json!({"backorder_limit": units}),
-        )
-    };
+    let limit = |units: i64| server.patch("/v1/stock/LAMP", json!({"backorder_limit": units}));
     limit(5).await;
     let cart = json!({"lines": [{"sku": "KIT", "quantity": 3}], "ttl_seconds": 3600});
     server.post("/v1/reservations", cart).await;
     limit(0).await;
     let settings =
         json!({"safety_stock": 1, "preorder": true, "restock_expected_at": "2100-03-01T00:00:00Z"});
-    server.ok(Method::PATCH, "/v1/stock/LAMP", settings).await;
+    server.patch("/v1/stock/LAMP", settings).await;
 
     let mug = format!("/v1/products/{}", server.product("MUG").await);
     server.adjust("MUG", 2).await;
@@ -251,11 +243,7 @@ async fn fill_orders(server: &Server) -> [String; 4] {
     let product = format!("/v1/products/{}", server.product("POT").await);
     server.adjust("POT", 6).await;
     server
-        .ok(
-            Method::PATCH,
-            "/v1/stock/POT",
-            json!({"backorder_limit": 1}),
-        )
+        .patch("/v1/stock/POT", json!({"backorder_limit": 1}))
         .await;
     let pots = |quantity: i64| json!([{"sku": "POT", "quantity": quantity}]);
     let order = server
@@ -271,9 +259,7 @@ async fn fill_orders(server: &Server) -> [String; 4] {
             json!({"lines": pots(1), "location": "damaged", "occurred_at": "0001-01-01T00:00:00Z"}),
         )
         .await;
-    server
-        .ok(Method::PATCH, &product, json!({"sku": "PAN"}))
-        .await;
+    server.patch(&product, json!({"sku": "PAN"})).await;
     let count = server.request(Method::POST, "/v1/stock-counts");
     let count = count.header("content-type", "application/x-ndjson");
     let counted = send(count.body(r#"{"sku": "PAN", "on_hand": 1}"#)).await;
@@ -434,8 +420,8 @@ async fn a_backup_of_a_busy_server_is_consistent_on_sqlite_and_postgres() {
         let server = start(directory, database).await;
         fill(&server).await;
         let end = AtomicBool::new(false);
-        let names = ["one", "two"];
-        let names = names.map(|name| format!("{name}-{}", media(database)));
+        let name = |number| format!("{number}-{}", media(database));
+        let names: Vec<_> = (1..=small_or_large(1, 2)).map(name).collect();
         let back_up = async {
             for name in &names {
                 succeed(process(directory, database, &["backup", name])).await;
@@ -461,7 +447,7 @@ fn find(directory: &Path, name: &str) -> PathBuf {
 
 /// Starts a server on `shop.db` with the data of [`fill`].
 async fn filled() -> (Site, Server) {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let server = start(site.path(), SHOP).await;
     fill(&server).await;
     (site, server)
@@ -567,7 +553,7 @@ async fn a_restore_without_images_leaves_the_store_to_its_running_owner() {
 
 #[tokio::test]
 async fn tags_of_a_replaced_database_are_invalid_after_its_adoption() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let directory = site.path();
     let database = SHOP;
     let server = start(directory, database).await;

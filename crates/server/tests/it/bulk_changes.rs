@@ -3,10 +3,10 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{Fetch as _, assert_contains, id_of};
 
 use crate::process::DEADLINE;
-use crate::server::{Fetch as _, Server, id_of, product_lines};
+use crate::server::{Server, product_lines};
 use crate::site::Site;
 
 /// Makes the second batch hang after it has written its prices.
@@ -50,13 +50,13 @@ fn is_finished(action: &Value) -> bool {
 
 #[tokio::test]
 async fn a_bulk_change_survives_a_kill_on_sqlite() {
-    survive_a_kill(Site::new(), HANG_ON_SQLITE, "DROP TRIGGER hang").await;
+    survive_a_kill(Site::on_sqlite().await, HANG_ON_SQLITE, "DROP TRIGGER hang").await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_bulk_change_survives_a_kill_on_postgres() {
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     survive_a_kill(site, HANG_ON_POSTGRES, RELEASE_ON_POSTGRES).await;
 }
 
@@ -83,7 +83,7 @@ async fn survive_a_kill(site: Site, hang: &str, release: &str) {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_locked_product_is_skipped() {
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     let server = open(&site, 3).await;
     let mut other = PgConnection::connect(site.postgres().url()).await.unwrap();
     let lock = "BEGIN; SELECT FROM stanchion_catalog.variants WHERE sku = 'P-1' FOR UPDATE";
@@ -93,7 +93,7 @@ async fn a_locked_product_is_skipped() {
 
 #[tokio::test]
 async fn a_product_that_the_database_rejects_is_skipped() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let server = open(&site, 3).await;
     let reject =
         "CREATE TRIGGER reject BEFORE UPDATE ON stanchion_catalog_variants WHEN old.sku = 'P-1'

@@ -29,7 +29,7 @@ async fn lock(site: &Site, statements: &'static str) -> PgConnection {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_search_for_actions_warns_once_during_an_outage() {
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     let server = Server::start(with_short_deadline(site.serve())).await;
     let warning = "cannot look for unfinished actions";
     let other = lock(&site, "BEGIN; LOCK TABLE stanchion_catalog.runs").await;
@@ -50,7 +50,7 @@ async fn the_search_for_actions_warns_once_during_an_outage() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_demo_waits_for_the_stock_beyond_the_deadline_of_a_request() {
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     // The first delivery of this SKU cannot be decided until the row is gone again.
     let insert = "BEGIN; INSERT INTO stanchion_stock.stock (sku, on_hand, reserved, version, updated_at) VALUES ('KIT-000001', 0, 0, 1, now())";
     let other = lock(&site, insert).await;

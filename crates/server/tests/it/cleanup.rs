@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use stanchion_testkit::eventually;
+use stanchion_testkit::patiently;
 
 use crate::server::Server;
 use crate::site::Site;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backlog_of_idempotency_keys_is_deleted_without_waiting_for_the_next_minute() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let fill = "
         WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 11000)
         INSERT INTO stanchion_store_idempotency (caller, route, key, fingerprint, expires_at_us)
@@ -27,7 +27,7 @@ async fn a_backlog_of_idempotency_keys_is_deleted_without_waiting_for_the_next_m
                 .query_row(&sql, [], |row| row.get::<_, bool>(0));
             is_empty.unwrap()
         };
-        eventually(table, Duration::from_secs(50), is_empty).await;
+        patiently(table, Duration::from_secs(50), is_empty).await;
     }
     server.stop().await;
 }

@@ -98,7 +98,7 @@ async fn a_database_that_cannot_be_opened_is_reported_without_its_password() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
-    let site = Site::on_postgres().await;
+    let site = Site::on_empty_postgres().await;
     assert_contains(&site.fail(&["export"]).await, "run `stanchion migrate`");
     let printed = site.succeed(&["migrate", "--json"]).await;
     assert!(printed.starts_with("{\"applied\":"), "{printed}");
@@ -111,7 +111,7 @@ async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn auto_migrate_lets_every_command_migrate_postgres() {
-    let site = Site::on_postgres().await;
+    let site = Site::on_empty_postgres().await;
     let export = site.command(&["export"]).migrating(site.postgres().url());
     assert_eq!(succeed(export).await, "");
 }

@@ -16,7 +16,7 @@ const COUNT: &str = "SELECT count(*) FROM pg_stat_activity \
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_busy_server_opens_as_many_connections_as_documented_on_postgres() {
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     let process = site.serve();
     let server = Server::with_key(process).await;
     let skus: Vec<_> = (0..200).map(|n| format!("BUSY-{n}")).collect();

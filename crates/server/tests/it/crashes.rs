@@ -2,14 +2,14 @@
 //! reservations, each amended exactly once, and no reservation without a request.
 
 mod faults;
+mod pair;
 mod quotas;
-mod shop;
 mod storm;
 
-use stanchion_testkit::{PgBouncer, Postgres, Proxy, assert_contains, eventually};
+use stanchion_testkit::{PgBouncer, Postgres, Proxy, assert_contains, eventually, small_or_large};
 
 use self::faults::{ACQUIRE_TIMEOUT_MS, FaultPlan, Targets};
-use self::shop::{Shop, Stored};
+use self::pair::{ServerPair, Stored};
 use crate::process::{Arguments as _, DEADLINE, stanchion, succeed};
 use crate::site::Site;
 
@@ -58,16 +58,17 @@ async fn survive_kills_and_lost_connections(is_pooled: bool) {
             .on_database(through)
             .envs(is_pooled.then_some(("STANCHION_DATABASE__POOLER", "transaction")))
             .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", ACQUIRE_TIMEOUT_MS)
+            .without_search()
             .serving()
     };
-    let shop = Shop::open(serve(0), serve(1)).await;
+    let pair = ServerPair::open(serve(0), serve(1)).await;
     let targets = Targets {
-        shop: &shop,
+        pair: &pair,
         postgres: &postgres,
         proxies: &proxies,
         serve,
     };
-    let history = shop
+    let history = pair
         .under_faults(&faults.acknowledged_between(), |number| {
             faults.inject(number, &targets)
         })
@@ -82,7 +83,7 @@ async fn survive_kills_and_lost_connections(is_pooled: bool) {
         let (id, key) = line.split_once('|').expect("two columns");
         (id.to_owned(), key.to_owned())
     });
-    shop.check_history(&history, &stored.collect());
+    pair.check_history(&history, &stored.collect());
     assert_eq!(postgres.psql(NOT_AMENDED_ONCE).await.trim(), "0");
     let said = succeed(process().arg("audit")).await;
     assert_contains(&said, "the ledger is consistent");
@@ -90,17 +91,18 @@ async fn survive_kills_and_lost_connections(is_pooled: bool) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acknowledged_reservations_survive_kills_of_servers_on_one_file() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let process = || site.command(&[]);
-    let serve = || process().serving();
-    let shop = Shop::open(serve(), serve()).await;
-    let crash = |round: usize| shop.crash(round % 2, serve());
-    let history = shop.under_faults(&[60; 4], crash).await;
+    let serve = || site.serve().without_search();
+    let pair = ServerPair::open(serve(), serve()).await;
+    let crash = |round: usize| pair.crash(round % 2, serve());
+    let acknowledged_between = small_or_large(vec![20; 2], vec![60; 4]);
+    let history = pair.under_faults(&acknowledged_between, crash).await;
     let database = site.connect();
     let mut stored = database.prepare(STORED_ON_SQLITE).expect("a statement");
     let stored = stored.query_map([], |row| Ok((row.get(0)?, row.get(1)?)));
     let stored: Result<Stored, _> = stored.expect("rows").collect();
-    shop.check_history(&history, &stored.expect("ids and keys"));
+    pair.check_history(&history, &stored.expect("ids and keys"));
     let wrong = database.query_row(&NOT_AMENDED_ONCE.replace('.', "_"), [], |row| row.get(0));
     assert_eq!(wrong, Ok(0));
     let said = succeed(process().arg("audit")).await;

@@ -4,12 +4,10 @@ use std::fs::File;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
-use reqwest::Method;
 use rusqlite::Connection;
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{Fetch as _, assert_contains};
 
-use crate::process::directory_with_database;
-use crate::server::{Fetch as _, Server, serve};
+use crate::server::Server;
 use crate::site::Site;
 
 /// Overwrites a table and its indexes.
@@ -28,7 +26,7 @@ fn damage(database: &Path, table: &str) {
 }
 
 async fn assert_not_ready(server: &Server) {
-    let response = server.anonymous(Method::GET, "/readyz").fetch().await;
+    let response = server.visit("/readyz").fetch().await;
     assert_eq!(response.status(), 503);
     let reason = response.text().await.expect("a body");
     assert_contains(&reason, "the database is damaged");
@@ -42,10 +40,10 @@ async fn assert_not_ready(server: &Server) {
 
 #[tokio::test]
 async fn damage_that_a_background_task_finds_ends_readiness() {
-    let directory = directory_with_database().await;
-    let database = directory.path().join("shop.db");
+    let site = Site::on_sqlite().await;
+    let database = site.path().join("shop.db");
     damage(&database, "stanchion_stock_reservations");
-    let server = Server::start(serve(directory.path())).await;
+    let server = Server::start(site.serve()).await;
     server.wait_for_status("/readyz", 503).await;
     assert_not_ready(&server).await;
     server.stop().await;
@@ -54,7 +52,7 @@ async fn damage_that_a_background_task_finds_ends_readiness() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn damage_that_a_request_finds_on_postgres_ends_readiness() {
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     let server = Server::with_key(site.serve()).await;
     let damage = "CREATE FUNCTION damage() RETURNS trigger LANGUAGE plpgsql AS
             $$ BEGIN RAISE 'invalid page in block 7' USING ERRCODE = 'XX001'; END $$;

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::Value;
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{assert_contains, patiently};
 
 use crate::alerts::read;
 use crate::server::Server;
@@ -143,12 +143,12 @@ fn each_panel_is_complete(dashboard: &Value) {
 
 #[tokio::test]
 async fn a_server_on_sqlite_has_metrics_of_its_writer() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let server = Server::with_key(site.serve()).await;
     let exposition = server.text("/metrics").await;
     assert_contains(&exposition, "\nstanchion_db_write_queue_depth ");
     assert_contains(&exposition, "\nstanchion_db_group_commit_writes_bucket{");
-    eventually("the log is measured", Duration::from_secs(30), || async {
+    patiently("the log is measured", Duration::from_secs(30), || async {
         let exposition = server.text("/metrics").await;
         let mut lines = exposition.lines();
         let bytes = lines.find_map(|line| line.strip_prefix("stanchion_db_wal_bytes "));

@@ -1,6 +1,7 @@
 use std::collections::{HashMap, HashSet};
 
 use stanchion::demo::{self, Attribute, Product, Status};
+use stanchion_testkit::small_or_large;
 
 fn demo_products() -> Vec<Product> {
     demo::products(demo::SEED, demo::VARIANTS).collect()
@@ -37,14 +38,15 @@ fn the_demo_has_two_thousand_products_in_twenty_categories() {
 
 #[test]
 fn skus_are_unique_and_names_vary() {
-    let products: Vec<_> = demo::products(7, 100_000).collect();
+    let count = small_or_large(10_000, 100_000);
+    let products: Vec<_> = demo::products(7, count).collect();
     let variants = products.iter().flat_map(|product| &product.variants);
     let skus: HashSet<_> = variants.map(|variant| &variant.sku).collect();
-    assert_eq!(skus.len(), 100_000);
+    assert_eq!(skus.len(), count);
     let slugs: HashSet<_> = products.iter().map(|product| &product.slug).collect();
     assert_eq!(slugs.len(), products.len());
     let names: HashSet<_> = products.iter().map(|product| &product.name).collect();
-    assert!(names.len() > 60_000, "{} names", names.len());
+    assert!(names.len() > count / 10 * 6, "{} names", names.len());
 }
 
 #[test]

@@ -1,14 +1,18 @@
+//! `serve --demo`. Filling the catalog and drawing its images is expensive, so each test does only the part that it is about.
+
 use std::collections::HashSet;
 
 use reqwest::Method;
 use reqwest::header::{ETAG, IF_NONE_MATCH};
 use serde_json::{Value, json};
-use stanchion::demo;
+use stanchion::demo::{self, Product};
 use stanchion_media::demo::product_image;
-use stanchion_testkit::{Postgres, TempDir, assert_contains, eventually};
+use stanchion_testkit::{
+    Fetch as _, Process, SqliteFile, assert_contains, id_of, patiently, small_or_large,
+};
 
-use crate::process::{DEADLINE, fail, import, stanchion, succeed};
-use crate::server::{Fetch as _, Server, id_of, serve, status};
+use crate::process::{Arguments as _, DEADLINE, fail, import, new_key};
+use crate::server::{Server, product_lines, status};
 use crate::site::Site;
 
 const ADDED_FAILURES: &str = "added the demo's dead letter and webhook";
@@ -22,10 +26,57 @@ fn items(page: &Value) -> &[Value] {
     page["items"].as_array().expect("a list")
 }
 
+/// With this setting, the server rejects the demo's first image and then draws no others.
+const NO_IMAGES: (&str, &str) = ("STANCHION_MEDIA__MAX_PIXELS", "1");
+
+/// Starts a whole demo. Only the large form draws its images, which takes much longer than the rest.
+async fn start_whole(process: Process) -> Server {
+    Server::demo(process.envs(small_or_large(Some(NO_IMAGES), None))).await
+}
+
+/// Starts a demo that draws no images and builds no search index.
+pub(crate) async fn start_lean(process: Process) -> Server {
+    Server::demo(process.envs([NO_IMAGES, ("STANCHION_SEARCH__ENABLED", "false")])).await
+}
+
+/// Returns a site with a copy of a demo's database, which has everything but the images.
+pub(crate) async fn filled_demo() -> Site {
+    let fill = async |url| {
+        let site = Site::new();
+        let server = start_lean(site.serve().on_database(url)).await;
+        server.logs(ADDED_FAILURES).await;
+        server.stop().await;
+    };
+    Site::with_copy_of(&SqliteFile::copy_of("demo", fill).await)
+}
+
+/// Returns a site on which a demo adds no products, because it finds the key of an earlier demo.
+pub(crate) async fn empty_demo() -> Site {
+    let site = Site::on_sqlite().await;
+    new_key(site.command(&[]), "ops").await;
+    site.execute("UPDATE stanchion_web.keys SET scopes = scopes || ' demo'")
+        .await;
+    site
+}
+
+async fn import_demo_products(site: &Site, products: &[Product]) {
+    let line = |product| json!(product).to_string() + "\n";
+    let lines: String = products.iter().map(line).collect();
+    import(site.command(&[]), lines.as_bytes()).await;
+}
+
 #[tokio::test]
 async fn a_demo_start_creates_a_catalog_and_a_key() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::demo(directory.path()).await;
+    let site = Site::new();
+    let server = start_whole(site.serve()).await;
+    the_demo_has_a_market_a_language_a_category_by_rule_and_sales(&server).await;
+    drafts_are_hidden_without_a_key(&server).await;
+    // This part comes last, because it adds a product.
+    the_catalog_has_categories_variants_sales_and_orders(&server).await;
+    server.stop().await;
+}
+
+async fn the_catalog_has_categories_variants_sales_and_orders(server: &Server) {
     assert_eq!(
         server.json("/v1/products").await["items"]
             .as_array()
@@ -68,18 +119,12 @@ async fn a_demo_start_creates_a_catalog_and_a_key() {
 
     // The images change the versions of the demo products.
     let path = format!("/v1/products/{}", server.product("MINE-1").await);
-    let one = server.anonymous(Method::GET, &path).fetch().await;
+    let one = server.visit(&path).fetch().await;
     let etag = one.headers()[ETAG].clone();
     assert_eq!(
-        status(
-            server
-                .anonymous(Method::GET, &path)
-                .header(IF_NONE_MATCH, etag)
-        )
-        .await,
+        status(server.visit(&path).header(IF_NONE_MATCH, etag)).await,
         304
     );
-    server.stop().await;
 }
 
 /// Checks the orders, and that each report has something to show.
@@ -107,18 +152,15 @@ async fn assert_has_history(server: &Server) {
     assert!(value["skus_without_cost"].as_i64() > Some(0), "{value}");
 }
 
-#[tokio::test]
-async fn the_demo_has_a_market_a_language_a_category_by_rule_and_sales() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::demo(directory.path()).await;
-    assert_has_history(&server).await;
+async fn the_demo_has_a_market_a_language_a_category_by_rule_and_sales(server: &Server) {
+    assert_has_history(server).await;
 
     let missing = "/v1/translations?locale=fr&state=missing&type=product&type=category";
     assert_eq!(server.get(missing).await["items"], json!([]));
     server.wait_for_status("/v1/search", 200).await;
     let french = "/v1/search?locale=fr&market=ca&q=th%C3%A9i%C3%A8re&on_sale=true";
     // Until the French index is built, the original one answers.
-    eventually("a French search", DEADLINE, || async {
+    patiently("a French search", DEADLINE, || async {
         let name = server.json(french).await["items"][0]["name"].to_string();
         name.contains("Théière")
     })
@@ -133,37 +175,54 @@ async fn the_demo_has_a_market_a_language_a_category_by_rule_and_sales() {
     assert!(!items(&by_rule).is_empty(), "{by_rule}");
     let assigned = server.json("/v1/products?category=gifts").await;
     assert_eq!(assigned["items"], json!([]));
-    server.stop().await;
 }
 
 #[tokio::test]
 async fn a_restart_completes_the_images_of_all_colors_and_restores_no_deleted_one() {
-    let directory = TempDir::new().expect("a directory");
-    let jackets = "/v1/products?category=outerwear";
-    let counts = |page: &Value| -> Vec<usize> {
-        let count = |item: &Value| item["images"].as_array().map_or(0, Vec::len);
-        items(page).iter().map(count).collect()
+    // The whole demo has so many images that a stop interrupts them. Otherwise two jackets are added during the stop.
+    let is_whole_demo = small_or_large(false, true);
+    let jackets: Vec<_> = demo::products(demo::SEED, demo::VARIANTS)
+        .filter(|product| product.category() == "outerwear")
+        .collect();
+    let site = if is_whole_demo {
+        Site::new()
+    } else {
+        let site = empty_demo().await;
+        import_demo_products(&site, &jackets[..2]).await;
+        site
     };
-    let first = Server::demo(directory.path()).await;
-    let page = first.until(jackets, |page| counts(page)[0] > 0).await;
-    assert!(!counts(&page).contains(&1), "a color lacks its image");
-    let image = id_of(&page["items"][0]["images"][1]);
+    let path = "/v1/products?category=outerwear";
+    let count = |jacket: &Value| jacket["images"].as_array().map_or(0, Vec::len);
+    let first = Server::demo(site.serve()).await;
+    let page = first.until(path, |page| count(&page["items"][0]) > 0).await;
+    assert!(
+        items(&page).iter().all(|jacket| count(jacket) != 1),
+        "a color lacks its image"
+    );
+    let edited = &page["items"][0];
+    let image = id_of(&edited["images"][1]);
     first.delete(&format!("/v1/images/{image}")).await;
     first.stop().await;
+    if !is_whole_demo {
+        import_demo_products(&site, &jackets[2..4]).await;
+    }
 
-    let second = Server::demo(directory.path()).await;
-    let is_complete = |page: &Value| counts(page)[1..].iter().all(|count| *count == 2);
-    let page = second.until(jackets, is_complete).await;
-    assert_eq!(counts(&page)[0], 1);
+    let second = Server::demo(site.serve()).await;
+    let is_edited = |jacket: &&Value| jacket["id"] == edited["id"];
+    let is_complete = |page: &Value| {
+        let mut others = items(page).iter().filter(|jacket| !is_edited(jacket));
+        others.all(|jacket| count(jacket) == 2)
+    };
+    second.until(path, is_complete).await;
+    second.logs("added the demo images").await;
+    let page = second.get(path).await;
+    assert_eq!(items(&page).iter().find(is_edited).map(count), Some(1));
     second.stop().await;
 }
 
 #[tokio::test]
-async fn slow_a_restart_repeats_no_order_and_completes_the_failures() {
-    let site = Site::new();
-    let first = Server::demo(site.path()).await;
-    first.logs(ADDED_FAILURES).await;
-    first.stop().await;
+async fn a_restart_repeats_no_order_and_completes_the_failures() {
+    let site = filled_demo().await;
     let count_movements = || -> i64 {
         let count = "SELECT count(*) FROM stanchion_stock_stock_movements";
         let counted = site.connect().query_row(count, [], |row| row.get(0));
@@ -172,7 +231,7 @@ async fn slow_a_restart_repeats_no_order_and_completes_the_failures() {
     let movements = count_movements();
     // Without its key, the fill counts as interrupted after its last step.
     site.execute("DELETE FROM stanchion_web_keys").await;
-    let second = Server::demo(site.path()).await;
+    let second = start_lean(site.serve()).await;
     second.logs(ADDED_FAILURES).await;
     assert_eq!(count_movements(), movements);
 
@@ -188,7 +247,7 @@ async fn slow_a_restart_repeats_no_order_and_completes_the_failures() {
     second.stop().await;
     site.execute("UPDATE stanchion_web_keys SET scopes = scopes || ' demo-unfinished'")
         .await;
-    let third = Server::demo(site.path()).await;
+    let third = start_lean(site.serve()).await;
     third.logs(ADDED_FAILURES).await;
     let jobs = third.get("/v1/jobs?queue=invoices").await;
     let states: Vec<_> = items(&jobs).iter().map(|job| &job["state"]).collect();
@@ -199,10 +258,7 @@ async fn slow_a_restart_repeats_no_order_and_completes_the_failures() {
     third.stop().await;
 }
 
-#[tokio::test]
-async fn drafts_are_hidden_without_a_key() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::demo(directory.path()).await;
+async fn drafts_are_hidden_without_a_key(server: &Server) {
     let path = "/v1/products?status=draft";
     let drafts = server.get(path).await;
     let id = drafts["items"][0]["id"]
@@ -210,13 +266,12 @@ async fn drafts_are_hidden_without_a_key() {
         .expect("a draft")
         .to_owned();
     assert_eq!(server.status(&format!("/v1/products/{id}")).await, 404);
-    server.stop().await;
 }
 
 #[tokio::test]
 async fn the_first_page_shows_different_images_that_delay_no_upload() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::demo(directory.path()).await;
+    let site = filled_demo().await;
+    let server = Server::demo(site.serve()).await;
     let upload = format!("/v1/products/{}/images", server.product("MINE-1").await);
     let upload = server
         .request(Method::POST, &upload)
@@ -265,8 +320,8 @@ async fn the_first_page_shows_different_images_that_delay_no_upload() {
 
 #[tokio::test]
 async fn the_demo_key_and_its_descendants_work_only_in_their_own_process() {
-    let directory = TempDir::new().expect("a directory");
-    let demo = Server::demo(directory.path()).await;
+    let site = empty_demo().await;
+    let demo = Server::demo(site.serve()).await;
     assert_contains(
         &demo.logs("  console ").await,
         &format!("{}/#key={}", demo.base, demo.key),
@@ -275,26 +330,27 @@ async fn the_demo_key_and_its_descendants_work_only_in_their_own_process() {
         .post("/v1/keys", json!({"name": "child", "scopes": ["ops"]}))
         .await;
     // The demo still runs, so that nothing has been revoked, as after a crash.
-    let other = Server::with_key(serve(directory.path())).await;
+    let other = Server::with_key(site.serve()).await;
     for key in [&demo.key, child["key"].as_str().expect("a key")] {
-        assert_eq!(status(demo.with(key, Method::GET, "/v1/keys")).await, 200);
-        assert_eq!(status(other.with(key, Method::GET, "/v1/keys")).await, 401);
+        assert_eq!(status(demo.get_as(key, "/v1/keys")).await, 200);
+        assert_eq!(status(other.get_as(key, "/v1/keys")).await, 401);
     }
-    assert_eq!(
-        status(demo.with(&other.key, Method::GET, "/v1/keys")).await,
-        200
-    );
+    assert_eq!(status(demo.get_as(&other.key, "/v1/keys")).await, 200);
     demo.stop().await;
     let keys = other.get("/v1/keys").await;
-    let keys = keys["items"].as_array().expect("a list").iter();
-    assert_eq!(keys.filter(|key| key["revoked_at"].is_string()).count(), 2);
+    let is_revoked = |key: &Value| key["revoked_at"].is_string();
+    let revoked: Vec<_> = items(&keys).iter().map(is_revoked).collect();
+    // The keys of the other server, of the child, of this demo and of the earlier one.
+    assert_eq!(revoked, [false, true, true, true]);
     assert_eq!(status(other.request(Method::GET, "/v1/drill")).await, 404);
 }
 
 #[tokio::test]
 async fn a_drill_keeps_its_traffic_when_the_fault_changes() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::demo(directory.path()).await;
+    let site = empty_demo().await;
+    // The visitors of a drill read this many products.
+    import(site.command(&[]), &product_lines(20)).await;
+    let server = Server::demo(site.serve()).await;
     let idle = json!({"fault": "no-fault", "started_at": null, "fault_starts_at": null});
     assert_eq!(server.get("/v1/drill").await, idle);
     let mut starts = HashSet::new();
@@ -329,12 +385,12 @@ async fn a_drill_keeps_its_traffic_when_the_fault_changes() {
 
 #[tokio::test]
 async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
-    let directory = TempDir::new().expect("a directory");
-    let first = Server::demo(directory.path()).await;
+    let site = filled_demo().await;
+    let first = start_lean(site.serve()).await;
     assert_eq!(first.create(&first.key, "MINE-1").await.status(), 201);
     let dead = "/v1/jobs?state=dead";
     let log = "/v1/webhooks/erp-demo/attempts";
-    first.logs(ADDED_FAILURES).await;
+
     let has_tests = |log: &Value| log.to_string().matches("webhook.test").count() == 2;
     let attempts = first.until(log, has_tests).await.to_string();
     assert_contains(&attempts, "invalid signature");
@@ -345,12 +401,9 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     first.delete(&path).await;
     first.stop().await;
 
-    let second = Server::demo(directory.path()).await;
+    let second = start_lean(site.serve()).await;
     assert_ne!(first.key, second.key);
-    assert_eq!(
-        status(second.with(&first.key, Method::GET, "/v1/keys")).await,
-        401
-    );
+    assert_eq!(status(second.get_as(&first.key, "/v1/keys")).await, 401);
     assert_eq!(status(second.request(Method::GET, "/v1/keys")).await, 200);
     let jobs = second.get("/v1/jobs?queue=invoices").await;
     assert_eq!(jobs["items"].as_array().map(Vec::len), Some(1));
@@ -358,7 +411,7 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     let keys = second.get("/v1/keys").await.to_string();
     assert!(!keys.contains("demo-unfinished"), "{keys}");
     second.stop().await;
-    let exported = succeed(stanchion(directory.path()).arg("export")).await;
+    let exported = site.succeed(&["export"]).await;
     assert_eq!(
         exported.lines().count(),
         with_bundle(),
@@ -369,40 +422,28 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
 
 #[tokio::test]
 async fn a_demo_start_refuses_a_catalog_with_other_products() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::on_sqlite().await;
     let line = crate::server::product("KIT-000001").to_string();
-    import(stanchion(directory.path()), line.as_bytes()).await;
+    import(site.command(&[]), line.as_bytes()).await;
     let lookalike = ["key", "create", "--name", "demo admin", "--scopes", "ops"];
-    succeed(stanchion(directory.path()).args(lookalike)).await;
-    let complaint = fail(serve(directory.path()).arg("--demo")).await;
+    site.succeed(&lookalike).await;
+    let complaint = fail(site.serve().arg("--demo")).await;
     assert_contains(&complaint, "was not created as a demo");
-    let exported = succeed(stanchion(directory.path()).arg("export")).await;
+    let exported = site.succeed(&["export"]).await;
     assert_eq!(exported.lines().count(), 1);
 }
 
 #[tokio::test]
-async fn a_demo_start_continues_an_interrupted_fill() {
-    let directory = TempDir::new().expect("a directory");
-    let mut lines = Vec::new();
-    for product in demo::products(demo::SEED, 720) {
-        serde_json::to_writer(&mut lines, &product).expect("JSON");
-        lines.push(b'\n');
+async fn a_demo_start_continues_an_interrupted_fill_in_the_currency_of_the_shop() {
+    let site = Site::on_sqlite().await;
+    let mut products: Vec<_> = demo::products(demo::SEED, 720).collect();
+    for product in &mut products {
+        product.currency = "USD";
     }
-    import(stanchion(directory.path()), &lines).await;
-    Server::demo(directory.path()).await.stop().await;
-    let exported = succeed(stanchion(directory.path()).arg("export")).await;
+    import_demo_products(&site, &products).await;
+    start_lean(site.serve()).await.stop().await;
+    let exported = site.succeed(&["export"]).await;
     assert_eq!(exported.lines().count(), with_bundle());
-}
-
-#[tokio::test]
-async fn a_demo_start_keeps_the_currency_of_the_shop() {
-    let directory = TempDir::new().expect("a directory");
-    let mut first = demo::products(demo::SEED, 1).next().expect("a product");
-    first.currency = "USD";
-    let line = serde_json::to_vec(&first).expect("JSON");
-    import(stanchion(directory.path()), &line).await;
-    Server::demo(directory.path()).await.stop().await;
-    let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(
         exported.matches(r#""currency":"USD""#).count(),
         with_bundle()
@@ -412,15 +453,11 @@ async fn a_demo_start_keeps_the_currency_of_the_shop() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_demo_runs_on_postgres() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let process = || serve(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    let complaint = fail(process().arg("--demo")).await;
+    let site = Site::on_empty_postgres().await;
+    let complaint = fail(site.serve().arg("--demo")).await;
     assert_contains(&complaint, "run `stanchion migrate`");
-    let migrating = process()
-        .arg("--demo")
-        .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
-    let server = Server::start_demo(migrating).await;
+    let migrating = site.serve().migrating(site.url());
+    let server = start_whole(migrating).await;
     assert_has_history(&server).await;
     server.logs(ADDED_FAILURES).await;
     assert_eq!(server.create(&server.key, "MINE-1").await.status(), 201);

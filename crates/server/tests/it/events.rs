@@ -10,5 +10,4 @@ mod proxies;
 mod quantities;
 mod replaced_images;
 mod settings;
-pub(crate) mod shop;
 mod webhooks;

@@ -5,22 +5,26 @@ use std::cell::{Cell, RefCell};
 use futures_util::{StreamExt as _, stream};
 use reqwest::{Body, Method, RequestBuilder};
 use serde_json::{Value, json};
-use stanchion_testkit::{PgBouncer, PostgresPair, Proxy, TempDir, assert_contains, eventually};
+use stanchion_testkit::{
+    Fetch as _, PgBouncer, PostgresPair, Proxy, assert_contains, eventually, id_of,
+};
 use tokio_util::sync::CancellationToken;
 
-use crate::events::shop::{Webhook, configured};
 use crate::process::{Arguments as _, DEADLINE, fail, stanchion, succeed};
-use crate::server::{Fetch as _, Server, id_of, status};
+use crate::server::{Server, status};
+use crate::site::Site;
+use crate::webhook::Webhook;
 
 const TENT: &str = "/v1/products/product-tent";
 
-struct Shop {
+/// A server on a primary with a synchronous standby, and its clients.
+struct Cluster {
     server: Server,
     pair: PostgresPair,
     /// The pooler, and the address at which it expects the primary.
     pooler: Option<(PgBouncer, Proxy)>,
     hook: Webhook,
-    directory: TempDir,
+    site: Site,
     /// Products whose events wait for a paused webhook.
     waiting: Vec<String>,
     round: Cell<u32>,
@@ -50,12 +54,13 @@ async fn with_retries(request: RequestBuilder) -> Option<Value> {
     None
 }
 
-impl Shop {
+impl Cluster {
     async fn start(is_pooled: bool) -> Self {
         let pair = PostgresPair::synchronous().await;
         let hook = Webhook::start().await;
-        let directory = TempDir::new().expect("a directory");
-        let mut process = configured(&directory, &hook.section("shop", "product.*"))
+        let site = Site::new();
+        let mut process = site
+            .configured(&hook.section("shop", "product.*"))
             .migrating(pair.url())
             .env("STANCHION_STOCK__DEADLINE_MS", "5000");
         let mut pooler = None;
@@ -81,18 +86,18 @@ impl Shop {
         for number in 0..22 {
             waiting.push(server.product(&format!("P-{number}")).await);
         }
-        let shop = Self {
+        let cluster = Self {
             server,
             pair,
             pooler,
             hook,
-            directory,
+            site,
             waiting,
             round: Cell::default(),
             told: RefCell::default(),
         };
-        shop.write_until_healthy().await;
-        shop
+        cluster.write_until_healthy().await;
+        cluster
     }
 
     async fn switch_over(&self) {
@@ -207,68 +212,68 @@ impl Shop {
         for id in &self.waiting {
             self.hook.event("product.created", id).await;
         }
-        let audit = stanchion(self.directory.path()).arg("audit");
+        let audit = stanchion(self.site.path()).arg("audit");
         succeed(audit.on_database(self.pair.standby.url())).await;
     }
 }
 
-async fn a_switchover_under_load_goes_unnoticed(shop: Shop) {
-    let [cursor, etag] = shop.cursor_and_etag().await;
+async fn a_switchover_under_load_goes_unnoticed(cluster: Cluster) {
+    let [cursor, etag] = cluster.cursor_and_etag().await;
     let is_promoted = Cell::new(false);
     let switchover = async {
-        shop.switch_over().await;
+        cluster.switch_over().await;
         is_promoted.set(true);
     };
     let load = async {
         while !is_promoted.get() {
-            shop.write().await;
+            cluster.write().await;
         }
     };
     tokio::join!(load, switchover);
-    shop.check().await;
+    cluster.check().await;
     assert_eq!([status(cursor).await, status(etag).await], [200, 200]);
-    let events = shop.hook.accepted();
+    let events = cluster.hook.accepted();
     assert!(events.iter().all(|event| event["type"] != "feed.gap"));
-    let id = shop.server.product("DESK").await;
-    let is_found = async || shop.server.text("/v1/search?q=desk").await.contains(&id);
+    let id = cluster.server.product("DESK").await;
+    let is_found = async || cluster.server.text("/v1/search?q=desk").await.contains(&id);
     eventually("the search finds a new product", DEADLINE, is_found).await;
-    let log = shop.server.running.stderr();
+    let log = cluster.server.running.stderr();
     assert_eq!(log.matches("built the search index").count(), 1, "{log}");
 }
 
-async fn no_retry_is_acknowledged_without_the_standby(shop: Shop) {
-    let cart = shop.reserve("cart").await.expect("a reservation");
-    let told = shop.told.borrow().clone();
-    let [cursor, etag] = shop.cursor_and_etag().await;
-    shop.pair.isolate_standby().await;
+async fn no_retry_is_acknowledged_without_the_standby(cluster: Cluster) {
+    let cart = cluster.reserve("cart").await.expect("a reservation");
+    let told = cluster.told.borrow().clone();
+    let [cursor, etag] = cluster.cursor_and_etag().await;
+    cluster.pair.isolate_standby().await;
     let operator = async {
         loop {
-            shop.pair.terminate_waiting_commits().await;
+            cluster.pair.terminate_waiting_commits().await;
         }
     };
     let clients = async {
-        shop.write().await;
-        shop.confirm(cart.clone()).await;
-        assert!(shop.server.get(&cart).await["confirmed_at"].is_string());
+        cluster.write().await;
+        cluster.confirm(cart.clone()).await;
+        assert!(cluster.server.get(&cart).await["confirmed_at"].is_string());
     };
     tokio::select! {
         () = operator => {}
         () = clients => {}
     }
-    assert_eq!(*shop.told.borrow(), told);
-    shop.switch_over().await;
-    shop.check().await;
-    shop.hook.event("feed.gap", "feed").await;
+    assert_eq!(*cluster.told.borrow(), told);
+    cluster.switch_over().await;
+    cluster.check().await;
+    cluster.hook.event("feed.gap", "feed").await;
     assert_eq!([status(cursor).await, status(etag).await], [410, 412]);
 }
 
-async fn no_canceled_commit_is_acknowledged(shop: Shop) {
-    let server = &shop.server;
+async fn no_canceled_commit_is_acknowledged(cluster: Cluster) {
+    let server = &cluster.server;
     let key = json!({"name": "leaked", "scopes": ["catalog:read"]});
     let key = server.post("/v1/keys", key).await;
-    let command = || stanchion(shop.directory.path()).on_database(shop.pair.url());
+    let command = || stanchion(cluster.site.path()).on_database(cluster.pair.url());
     let clients = async {
-        assert_eq!(shop.reserve("cart").await, None);
+        assert_eq!(cluster.reserve("cart").await, None);
         // The first attempt revokes the key on the primary, and the others find it revoked.
         let revoke = server.request(Method::DELETE, &format!("/v1/keys/{}", id_of(&key)));
         assert_eq!(with_retries(revoke).await, None);
@@ -280,10 +285,10 @@ async fn no_canceled_commit_is_acknowledged(shop: Shop) {
         let switch = server.put("/v1/switches/search", json!({"enabled": false}));
         assert_eq!(switch.await["stored"], false);
     };
-    shop.while_canceling_commits(Box::pin(clients)).await;
+    cluster.while_canceling_commits(Box::pin(clients)).await;
 }
 
-async fn the_summary_of_a_stream_waits_for_the_standby(shop: Shop) {
+async fn the_summary_of_a_stream_waits_for_the_standby(cluster: Cluster) {
     let end = CancellationToken::new();
     let mut responses = Vec::new();
     for path in ["/v1/catalog/import", "/v1/stock-counts"] {
@@ -291,7 +296,7 @@ async fn the_summary_of_a_stream_waits_for_the_standby(shop: Shop) {
         let rest = end.clone().cancelled_owned();
         let rest = stream::once(rest).map(|()| "\n");
         let body = stream::iter(["{}\n"]).chain(rest).map(std::io::Result::Ok);
-        let request = shop.server.request(Method::POST, path);
+        let request = cluster.server.request(Method::POST, path);
         let request = request.header("content-type", "application/x-ndjson");
         let response = request.body(Body::wrap_stream(body)).fetch().await;
         assert_eq!(response.status(), 200, "{path}");
@@ -306,7 +311,7 @@ async fn the_summary_of_a_stream_waits_for_the_standby(shop: Shop) {
             assert_eq!(last["error"]["status"], 503, "{last}");
         }
     };
-    shop.while_canceling_commits(clients).await;
+    cluster.while_canceling_commits(clients).await;
 }
 
 macro_rules! with_and_without_a_pooler {
@@ -315,14 +320,14 @@ macro_rules! with_and_without_a_pooler {
             $(#[tokio::test]
             #[ignore = "needs PostgreSQL"]
             async fn $name() {
-                super::$name(super::Shop::start(false).await).await;
+                super::$name(super::Cluster::start(false).await).await;
             })*
         }
         mod through_a_pooler {
             $(#[tokio::test]
             #[ignore = "needs PostgreSQL and PgBouncer"]
             async fn $name() {
-                super::$name(super::Shop::start(true).await).await;
+                super::$name(super::Cluster::start(true).await).await;
             })*
         }
     };

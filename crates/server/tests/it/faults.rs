@@ -2,10 +2,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use reqwest::{Method, Response};
-use stanchion_testkit::{Postgres, PostgresOptions, assert_contains, eventually};
+use stanchion_testkit::{
+    Fetch as _, Postgres, PostgresOptions, assert_contains, eventually, patiently,
+};
 
 use crate::process::{Arguments as _, DEADLINE, fail};
-use crate::server::{Fetch as _, Server, product};
+use crate::server::{Server, product};
 use crate::site::Site;
 
 /// Creates a product of 9 kB.
@@ -29,7 +31,7 @@ async fn assert_few_errors_are_logged(server: &Server) {
 
 #[tokio::test]
 async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     Server::with_key(site.serve()).await.stop().await;
     let size = std::fs::metadata(site.path().join("shop.db"))
         .expect("the file")
@@ -77,7 +79,7 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
 
 #[tokio::test]
 async fn a_locked_sqlite_file_delays_writes_until_the_timeout_but_not_reads() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let process = site
         .serve()
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
@@ -126,7 +128,7 @@ async fn metric(server: &Server, name: &str) -> f64 {
 
 #[tokio::test]
 async fn every_dependency_has_a_gauge() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     // No server listens on port 1.
     let process = site
         .serve()
@@ -194,7 +196,7 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_gauge_shows_that_postgres_is_read_only() {
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     let server = Server::start(site.serve()).await;
     for (value, gauge) in [("on", 1), ("off", 0)] {
         let name = site.postgres().name();
@@ -230,7 +232,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
     wait_for_counted_jobs(&server).await;
 
     postgres.sigkill().await;
-    let list = server.anonymous(Method::GET, "/v1/products");
+    let list = server.visit("/v1/products");
     let response = list.fetch().await;
     assert_eq!(response.status(), 503);
     assert_eq!(
@@ -249,7 +251,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
         postgres.port()
     );
     server.logs(&refused).await;
-    eventually("the metrics show the lost database", DEADLINE, || async {
+    patiently("the metrics show the lost database", DEADLINE, || async {
         metric(&server, DATABASE_UP).await == 0.0
             && metric(&server, KEYS_LAG).await > 2.0
             && metric(&server, USED_CONNECTIONS).await < 4.0
@@ -259,7 +261,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
 
     postgres.start_again().await;
     let ready = || async { server.status("/readyz").await == 200 };
-    eventually("the server has reconnected", Duration::from_secs(30), ready).await;
+    patiently("the server has reconnected", Duration::from_secs(30), ready).await;
     for line in [
         "a dependency is unreachable",
         "a dependency is reachable again",

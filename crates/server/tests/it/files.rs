@@ -118,7 +118,7 @@ async fn a_stopped_server_leaves_all_data_in_one_file() {
 
 #[tokio::test]
 async fn every_command_leaves_all_data_in_one_file() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     assert!(!has_log(site.path()));
     let create = ["key", "create", "--name", "t", "--scopes", "ops"];
     succeed(stanchion(site.path()).args(create)).await;
@@ -137,7 +137,7 @@ async fn every_command_leaves_all_data_in_one_file() {
 
 #[tokio::test]
 async fn an_interrupted_import_leaves_all_data_in_one_file() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let fifo = site.path().join("products");
     succeed(Process::new("mkfifo").arg(&fifo)).await;
     let import = site.command(&["import", "products"]).start();

@@ -2,11 +2,11 @@
 
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
-use stanchion_testkit::{Process, assert_contains, assert_lacks};
+use stanchion_testkit::{Fetch as _, Process, assert_contains, assert_lacks};
 use stanchion_web::Secret;
 
 use crate::process::{Arguments as _, configured, new_key};
-use crate::server::{Fetch as _, Server, status};
+use crate::server::{Server, status};
 use crate::site::Site;
 
 const EMAIL: &str = "ada@shop.example";
@@ -64,11 +64,11 @@ async fn only_one_of_several_browsers_becomes_the_owner_on_sqlite() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL and script"]
 async fn only_one_of_several_browsers_becomes_the_owner_on_postgres() {
-    race_for_the_shop(Site::on_postgres().await.migrated().await).await;
+    race_for_the_shop(Site::on_postgres().await).await;
 }
 
 async fn race_for_the_shop(site: Site) {
-    let mut first = Server::start(in_a_terminal(&site)).await;
+    let first = Server::start(in_a_terminal(&site)).await;
     let second = Server::start(in_a_terminal(&site)).await;
     let first_token = token_of(&first);
     let second_token = token_of(&second);
@@ -83,7 +83,7 @@ async fn race_for_the_shop(site: Site) {
     statuses.sort_unstable();
     assert_eq!(statuses, [201, 404, 404]);
 
-    first.key = new_key(site.command(&[]), "ops").await;
+    let first = first.using(&new_key(site.command(&[]), "ops").await);
     let people = first.get("/v1/people").await;
     assert_eq!(people["items"].as_array().expect("people").len(), 1);
     let owner = &people["items"][0];

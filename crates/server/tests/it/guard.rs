@@ -8,14 +8,12 @@ use reqwest::Method;
 use serde_json::json;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_testkit::{
-    Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, assert_contains, eventually,
-    hold,
+    Fetch as _, Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, assert_contains,
+    eventually, hold, patiently,
 };
 
-use crate::process::{
-    Arguments as _, DEADLINE, directory_with_database, fail, new_key, stanchion, succeed,
-};
-use crate::server::{Fetch as _, Server, product, serve, status};
+use crate::process::{Arguments as _, DEADLINE, fail, new_key, stanchion, succeed};
+use crate::server::{Server, photo, product, serve, status};
 use crate::site::Site;
 
 const NO_SEARCH: &str = "start quiet --disable search --reason outage --author Ann --ttl";
@@ -29,7 +27,7 @@ fn mitigate(directory: &Path, key: &str, servers: &[Server], line: &str) -> Proc
 }
 
 async fn is_search_off(server: &Server) -> bool {
-    let search = server.anonymous(Method::GET, "/v1/search?q=a");
+    let search = server.visit("/v1/search?q=a");
     search.read_text().await.contains("switched-off")
 }
 
@@ -39,7 +37,7 @@ async fn open_breaker(server: &Server, dependency: &str, path: &str) {
     eventually("the breaker rejects calls", DEADLINE, || async {
         join_all(
             (0..20)
-                .map(|n| server.anonymous(Method::GET, &path.replace('N', &n.to_string())))
+                .map(|n| server.visit(&path.replace('N', &n.to_string())))
                 .map(status),
         )
         .await;
@@ -84,7 +82,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     ))
     .await;
     let is_over = || async { !succeed(on_both("list")).await.contains("short") };
-    eventually("the timers end the mitigation", DEADLINE, is_over).await;
+    patiently("the timers end the mitigation", DEADLINE, is_over).await;
     let wrong = format!("{}{}", &key[..27], "A".repeat(43));
     fail(mitigate(directory, &wrong, &servers, "end quiet")).await;
 
@@ -96,7 +94,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
             .trim()
             == "4"
     };
-    eventually("the audit trail is complete", DEADLINE, is_stored).await;
+    patiently("the audit trail is complete", DEADLINE, is_stored).await;
     let history = succeed(on_both("history")).await;
     assert_contains(&history, "quiet: search disabled for 600 s by Ann (outage)");
     let third = Server::start(on_postgres(serve(directory))).await;
@@ -104,7 +102,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     succeed(mitigate(directory, &key, &servers[..1], "end quiet")).await;
     for server in servers.iter().chain([&third]) {
         let searches = || async { server.status("/v1/search?q=a").await == 200 };
-        eventually("the search is back", DEADLINE, searches).await;
+        patiently("the search is back", DEADLINE, searches).await;
     }
 
     postgres.pause().await;
@@ -121,7 +119,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
 async fn a_mitigation_reaches_all_servers_while_their_pools_are_exhausted() {
     const WAITING: &str = "SELECT count(*) >= 4 FROM pg_stat_activity \
         WHERE datname = current_database() AND wait_event_type = 'Lock'";
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     let start = || {
         // One connection of each pool listens for notifications.
         let process = site.serve().env("STANCHION_DATABASE__MAX_CONNECTIONS", "3");
@@ -157,9 +155,9 @@ async fn a_mitigation_reaches_all_servers_while_their_pools_are_exhausted() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
-    let directory = directory_with_database().await;
-    let mut first = Server::start(serve(directory.path())).await;
-    first.key = new_key(stanchion(directory.path()), "ops").await;
+    let site = Site::on_sqlite().await;
+    let key = new_key(stanchion(site.path()), "ops").await;
+    let first = Server::start(site.serve()).await.using(&key);
     let set = async |server: &Server, enabled: bool| {
         for name in ["queue.mail", "queue.renditions"] {
             server.set_switch(name, enabled).await;
@@ -168,9 +166,9 @@ async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
     set(&first, false).await;
     first.stop().await;
 
-    let server = Server::with_key(serve(directory.path())).await;
+    let server = Server::with_key(site.serve()).await;
     let upload = format!("/v1/products/{}/images", server.product("LAMP").await);
-    let image = stanchion_media::demo::product_image(1).expect("an image");
+    let image = photo(1);
     assert_eq!(
         status(server.request(Method::POST, &upload).body(image)).await,
         202
@@ -204,11 +202,11 @@ async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL and Redis"]
 async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterwards() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::on_postgres().await;
     let redis = Redis::start(RedisOptions::default()).await;
-    let database = Postgres::shared().await.empty_database().await;
-    let process = serve(directory.path())
-        .migrating(database.url())
+
+    let process = site
+        .serve()
         .with_default_timeouts()
         .env("STANCHION_MEDIA__STORE_TIMEOUT_MS", "300");
     let process = process
@@ -223,7 +221,7 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
     let server = Server::start(process).await;
     // A reader of a named pipe waits like a reader of a lost network file system.
     let image = format!("/media/r-{}.jpg", "0".repeat(64));
-    let pipe = directory.path().join(format!("stanchion-data{image}"));
+    let pipe = site.path().join(format!("stanchion-data{image}"));
     succeed(Process::new("mkfifo").arg(&pipe)).await;
     open_breaker(&server, "image_store", &image).await;
     redis.pause().await;
@@ -245,18 +243,18 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
 
 #[tokio::test]
 async fn commands_obey_read_only() {
-    let directory = directory_with_database().await;
-    let mut server = Server::start(serve(directory.path())).await;
-    server.key = new_key(stanchion(directory.path()), "ops").await;
+    let site = Site::on_sqlite().await;
+    let key = new_key(stanchion(site.path()), "ops").await;
+    let server = Server::start(site.serve()).await.using(&key);
     let import = || {
-        let import = stanchion(directory.path()).args(["import", "-"]);
+        let import = stanchion(site.path()).args(["import", "-"]);
         import.input(product("TENT").to_string().as_bytes())
     };
 
     server.set_switch("read-only", true).await;
     let complaint = fail(import()).await;
     assert_contains(&complaint, "the switch `read-only`");
-    let demo = Server::demo(directory.path()).await;
+    let demo = Server::demo(site.serve()).await;
     assert_eq!(demo.json("/v1/products").await["items"], json!([]));
     server.set_switch("read-only", false).await;
     assert_contains(&succeed(import()).await, "1 created");
@@ -264,13 +262,11 @@ async fn commands_obey_read_only() {
 
 #[tokio::test]
 async fn servers_do_not_wait_for_an_interrupted_import() {
-    let directory = directory_with_database().await;
-    let mut server = Server::start(serve(directory.path())).await;
-    server.key = new_key(stanchion(directory.path()), "ops").await;
+    let site = Site::on_sqlite().await;
+    let key = new_key(stanchion(site.path()), "ops").await;
+    let server = Server::start(site.serve()).await.using(&key);
     // The input never ends, and has no line.
-    let import = stanchion(directory.path())
-        .args(["import", "/dev/zero"])
-        .start();
+    let import = stanchion(site.path()).args(["import", "/dev/zero"]).start();
     let change = async || {
         server
             .put("/v1/switches/search", json!({"enabled": true}))

@@ -19,10 +19,10 @@ mod uploads;
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_testkit::{Azure, Postgres, Process, S3, eventually};
+use stanchion_testkit::{Azure, Fetch as _, Postgres, Process, S3, eventually, id_of};
 
 use crate::process::{Arguments as _, DEADLINE};
-use crate::server::{Fetch as _, id_of};
+use crate::server::photo;
 use client::{ImagesClient, image_id, in_cloud, lamp};
 
 /// Uploads an image, checks its renditions, deletes it, and waits until they are deleted.
@@ -46,7 +46,7 @@ async fn assert_life_cycle(client: &ImagesClient) {
     let largest_jpeg = &ready["renditions"][0];
     assert_eq!(ready["url"], largest_jpeg["url"]);
     let url = ready["url"].as_str().expect("a URL");
-    let download = client.anonymous(Method::GET, url).fetch().await;
+    let download = client.visit(url).fetch().await;
     assert_eq!(download.status(), StatusCode::OK);
     assert_eq!(download.headers()["content-type"], "image/jpeg");
     let shown = client.get(&format!("/v1/products/{product}")).await;
@@ -79,11 +79,10 @@ async fn an_image_that_shows_only_a_disabled_variant_is_private() {
     let product = client.post("/v1/products", lamps).await;
     let upload = async |variant: &str| {
         let path = format!("/v1/products/lamp/images?variant={variant}");
-        let request = client.request(Method::POST, &path).body(lamp(1));
+        let request = client.request(Method::POST, &path).body(photo(1));
         request.status_and_json().await
     };
-    let public_status =
-        async |path: &str| client.anonymous(Method::GET, path).fetch().await.status();
+    let public_status = async |path: &str| client.visit(path).fetch().await.status();
     assert_eq!(upload(id_of(&product)).await.0, 422, "it is no variant");
     assert_eq!(client.get("/v1/products/lamp").await["images"], json!([]));
 
@@ -101,15 +100,11 @@ async fn an_image_that_shows_only_a_disabled_variant_is_private() {
 
     let first = format!("/v1/variants/{}", id_of(&product["variants"][0]));
     client
-        .ok(
-            Method::PATCH,
-            &first,
-            json!({"enabled": false, "image_ids": []}),
-        )
+        .patch(&first, json!({"enabled": false, "image_ids": []}))
         .await;
     let (_, taken) = client
         .request(Method::POST, "/v1/products/lamp/images")
-        .body(lamp(2))
+        .body(photo(2))
         .status_and_json()
         .await;
     let unlinked = format!("/v1/images/{}", image_id(&taken));
@@ -182,7 +177,7 @@ async fn only_files_that_no_other_product_uses_are_deleted_with_a_product() {
     let mut client = ImagesClient::open().await;
     let kept = client.product("A-1").await;
     let deleted = client.product("A-2").await;
-    let bytes = lamp(2);
+    let bytes = photo(2);
     let mut images = Vec::new();
     for product in [&kept, &deleted] {
         let taken = client.upload(product, bytes.clone()).await;
@@ -190,7 +185,7 @@ async fn only_files_that_no_other_product_uses_are_deleted_with_a_product() {
     }
     let ready = client.rendered(&images[0], 6).await;
     client.rendered(&images[1], 6).await;
-    let other = client.upload(&deleted, lamp(3)).await;
+    let other = client.upload(&deleted, photo(3)).await;
     client.rendered(image_id(&other), 6).await;
     assert_eq!(
         client.stored().len(),
@@ -226,7 +221,7 @@ async fn a_market_hides_the_images_of_variants_that_it_does_not_sell() {
     let id = client.product("A-1").await;
     let mut images = Vec::new();
     for seed in 1..=4 {
-        let image = client.upload(&id, lamp(seed)).await;
+        let image = client.upload(&id, photo(seed)).await;
         images.push(client.rendered(image_id(&image), 6).await["id"].take());
     }
     let market = json!({"currency": "CHF", "rate": "1", "follows_sales": true});
@@ -244,9 +239,7 @@ async fn a_market_hides_the_images_of_variants_that_it_does_not_sell() {
             {"sku": "A-1", "options": {"Color": "Blue"}, "image_ids": pick(of_sold)},
             {"sku": "A-2", "options": {"Color": "Red"}, "image_ids": pick(of_withdrawn), "regular_price": 1, "markets": {"ch": {"enabled": false}}},
         ]});
-        client
-            .ok(Method::PATCH, &format!("/v1/products/{id}"), variants)
-            .await;
+        client.patch(&format!("/v1/products/{id}"), variants).await;
         let path = format!("/v1/search?market=ch&has_image={}", !expected.is_empty());
         let found = client.get(&path).await;
         let shown = found["items"][0]["images"].as_array().expect("an item");
@@ -261,13 +254,13 @@ async fn images_have_an_alternative_text_a_position_and_the_current_public_url()
     let mut client = ImagesClient::with_setting("STANCHION_MEDIA__PUBLIC_URL", cdn).await;
     let id = client.product("A-1").await;
     let product = format!("/v1/products/{id}");
-    let other = client.upload(&id, lamp(1)).await;
+    let other = client.upload(&id, photo(1)).await;
     client.rendered(image_id(&other), 6).await;
     let upload = client.request(
         Method::POST,
         &format!("{product}/images?alt=Front&position=0"),
     );
-    let taken = upload.body(lamp(2)).fetch().await.json().await;
+    let taken = upload.body(photo(2)).fetch().await.json().await;
     let taken = taken.expect("JSON");
     let ready = client.rendered(image_id(&taken), 6).await;
     assert_eq!(ready["alt"], "Front");

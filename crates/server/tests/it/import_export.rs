@@ -1,8 +1,20 @@
-use stanchion_testkit::{Postgres, Process, TempDir, assert_contains, data};
+use stanchion_testkit::{Process, TempDir, assert_contains, data, small_or_large};
 
-use crate::process::{directory_with_database, fail, finish, import, stanchion, succeed};
+use crate::process::{fail, finish, import, stanchion, succeed};
+use crate::site::Site;
 
 const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","categories":["camping"],"regular_price":1,"currency":"EUR","attributes":{},"status":"active"}"#;
+
+/// Returns the number of products in a file. Even the small form needs more than one batch of an import.
+fn product_count() -> usize {
+    small_or_large(600, data::RETAIL_PRODUCTS)
+}
+
+fn retail_products() -> Vec<u8> {
+    let (_, all) = data::retail_products();
+    let lines = all.split_inclusive(|byte| *byte == b'\n');
+    lines.take(product_count()).flatten().copied().collect()
+}
 
 #[tokio::test]
 async fn export_import_export_is_byte_identical_on_sqlite() {
@@ -14,22 +26,20 @@ async fn export_import_export_is_byte_identical_on_sqlite() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn export_import_export_is_byte_identical_from_sqlite_to_postgres() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let on_postgres = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    succeed(on_postgres().arg("migrate")).await;
-    round_trip(|| stanchion(directory.path()), on_postgres).await;
+    let site = Site::on_postgres().await;
+    round_trip(|| stanchion(site.path()), || site.command(&[])).await;
 }
 
 async fn round_trip(first: impl Fn() -> Process, second: impl Fn() -> Process) {
-    let (_, lines) = data::retail_products();
+    let lines = retail_products();
+    let count = product_count();
     let printed = import(first(), &lines).await;
     assert_eq!(
         printed,
-        "2465 variants: 2465 created, 0 updated, 0 unchanged, 0 failed\n"
+        format!("{count} variants: {count} created, 0 updated, 0 unchanged, 0 failed\n")
     );
     let exported = succeed(first().arg("export")).await;
-    assert_eq!(exported.lines().count(), data::RETAIL_PRODUCTS);
+    assert_eq!(exported.lines().count(), count);
 
     import(second(), exported.as_bytes()).await;
     assert_eq!(succeed(second().arg("export")).await, exported);
@@ -42,7 +52,7 @@ async fn round_trip(first: impl Fn() -> Process, second: impl Fn() -> Process) {
     .await;
     let summary: serde_json::Value = serde_json::from_str(&again).expect("one line of JSON");
     assert_eq!(
-        summary["summary"]["unchanged"], 2465,
+        summary["summary"]["unchanged"], count,
         "an import can be repeated: {again}"
     );
 }
@@ -111,7 +121,7 @@ async fn invalid_lines_are_reported_as_json_with_the_flag() {
 #[tokio::test]
 async fn a_replacing_import_restores_an_export() {
     let directory = TempDir::new().expect("a directory");
-    let (_, products) = data::retail_products();
+    let products = retail_products();
     import(stanchion(directory.path()), &products).await;
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     let changed: String = exported
@@ -125,11 +135,14 @@ async fn a_replacing_import_restores_an_export() {
             format!("{change}\n")
         })
         .collect();
+    let count = product_count();
     let prices = stanchion(directory.path()).args(["import", "-"]);
     assert_contains(
         &succeed(prices.input(changed.as_bytes())).await,
-        "2465 variants: 0 created, 2465 updated, 0 unchanged, 0 failed\n\
-         warning   A price has changed more than tenfold.",
+        &format!(
+            "{count} variants: 0 created, {count} updated, 0 unchanged, 0 failed\n\
+         warning   A price has changed more than tenfold."
+        ),
     );
     let restore = stanchion(directory.path()).args(["import", "--replace", "-"]);
     succeed(restore.input(exported.as_bytes())).await;
@@ -142,7 +155,7 @@ async fn a_replacing_import_restores_an_export() {
 #[tokio::test]
 async fn a_failed_export_keeps_the_previous_one() {
     let directory = TempDir::new().expect("a directory");
-    let (_, lines) = data::retail_products();
+    let lines = retail_products();
     import(stanchion(directory.path()), &lines).await;
     let export = ["export", "--output", "backup.ndjson"];
     succeed(stanchion(directory.path()).args(export)).await;
@@ -244,8 +257,8 @@ async fn a_shop_export_takes_the_currency_of_the_shop() {
 
 #[tokio::test]
 async fn a_compressed_file_is_reported() {
-    let directory = directory_with_database().await;
-    let import = stanchion(directory.path()).args(["import", "-"]);
+    let site = Site::on_sqlite().await;
+    let import = stanchion(site.path()).args(["import", "-"]);
     let complaint = fail(import.input(b"\x1f\x8b\x08\0rest")).await;
     assert_contains(&complaint, "decompress it first");
 }

@@ -9,13 +9,14 @@ use stanchion_incident::ingest::otlp::{Signal, encode};
 use stanchion_incident::{Batch, Operation, SECOND, Span, Tag};
 use stanchion_kernel::Clock;
 use stanchion_testkit::{
-    Postgres, PostgresOptions, Process, assert_contains, eventually, http_builder, http_client,
+    Fetch as _, Postgres, PostgresOptions, Process, assert_contains, eventually, http_builder,
+    http_client, patiently,
 };
 
-use crate::events::shop::{SECRET, Webhook};
 use crate::process::{Arguments as _, DEADLINE, fail, new_key, succeed};
-use crate::server::{Fetch as _, Server, status};
+use crate::server::{Server, status};
 use crate::site::Site;
+use crate::webhook::{SECRET, Webhook};
 
 pub(crate) const PROTOBUF: &str = "application/x-protobuf";
 
@@ -35,14 +36,21 @@ impl Deref for Receiver {
 
 impl Receiver {
     pub(crate) async fn start(variables: &[(&str, &str)]) -> Self {
-        let site = Site::new();
+        Self::start_on("sqlite:shop.db", variables).await
+    }
+
+    async fn start_on(database: &str, variables: &[(&str, &str)]) -> Self {
+        let site = Site::on_sqlite().await;
         // The key is older than the server, because the change feed removes a new key from the cache for a moment.
-        let command = || site.command(&[]).envs(variables.iter().copied());
-        succeed(command().arg("migrate")).await;
+        let command = || {
+            site.command(&[])
+                .on_database(database)
+                .envs(variables.iter().copied())
+        };
+
         let key = new_key(command(), "ops,telemetry:write").await;
         let process = command().env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0");
-        let mut server = Server::start(process.serving()).await;
-        server.key = key;
+        let server = Server::start(process.serving()).await.using(&key);
         let line = server.logs("  OTLP ").await;
         let url = line.rsplit(' ').next().expect("a URL").to_owned();
         Self { server, url, site }
@@ -59,8 +67,8 @@ impl Receiver {
         request.bearer_auth(key).body(body)
     }
 
-    async fn text(&self, path: &str) -> String {
-        let response = self.server.with(&self.key, Method::GET, path).fetch().await;
+    async fn read(&self, path: &str) -> String {
+        let response = self.request(Method::GET, path).fetch().await;
         let status = response.status();
         let text = response.text().await.expect("a body");
         assert_eq!(status, 200, "{path}: {text}");
@@ -74,8 +82,8 @@ impl Receiver {
     }
 
     async fn wait_for(&self, path: &str, text: &str) {
-        let is_shown = async || self.text(path).await.contains(text);
-        eventually(text, DEADLINE, is_shown).await;
+        let is_shown = async || self.read(path).await.contains(text);
+        patiently(text, DEADLINE, is_shown).await;
     }
 }
 
@@ -152,10 +160,10 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
     assert_eq!(opened["data"]["url"], link);
     assert_chat_message(&chat, &link).await;
     let report = format!("/v1/incidents/{id}/report");
-    let markdown = receiver.text(&report).await;
+    let markdown = receiver.read(&report).await;
     assert!(markdown.starts_with("# The p95 of GET /cart in web rose"));
     assert_contains(
-        &receiver.text(&format!("{report}?format=html")).await,
+        &receiver.read(&format!("{report}?format=html")).await,
         "<svg",
     );
     assert_eq!(receiver.server.status(&report).await, 401);
@@ -264,7 +272,7 @@ async fn the_receiver_checks_key_type_size_and_rate() {
     let limited = receiver.export(key, PROTOBUF, "").fetch().await;
     assert!(limited.status() == 503 && limited.headers().contains_key("retry-after"));
     assert_contains(
-        &receiver.text("/metrics").await,
+        &receiver.read("/metrics").await,
         "stanchion_incident_dropped_total{reason=\"invalid\"} 1",
     );
 }
@@ -284,21 +292,21 @@ async fn only_a_peer_can_send_telemetry_in_the_name_of_the_server() {
     assert_eq!(send(&receiver.key, &["stanchion", "web"]).await, 200);
     assert_eq!(send(&peer, &["stanchion"]).await, 200);
     let dropped = "stanchion_incident_dropped_total{reason=\"impersonation\"} 2";
-    assert_contains(&receiver.text("/metrics").await, dropped);
+    assert_contains(&receiver.read("/metrics").await, dropped);
 }
 
 #[tokio::test]
 async fn requests_without_permission_are_no_traffic_of_a_route() {
     let receiver = Receiver::start(&[]).await;
     for _ in 0..200 {
-        let sale = receiver.with(&receiver.key, Method::POST, "/v1/reservations");
+        let sale = receiver.post_as(&receiver.key, "/v1/reservations");
         assert_eq!(status(sale).await, 403);
     }
     // This rejection is recorded after them, and is the only bad request.
     succeed(receiver.command("mitigate start test --disable search --ttl 5m --reason test")).await;
     assert_eq!(receiver.status("/v1/search?q=lamp").await, 503);
     let rate = async || {
-        let list: Value = serde_json::from_str(&receiver.text("/v1/incidents").await).unwrap();
+        let list: Value = receiver.get("/v1/incidents").await;
         list["burn_rates"][0]["long_rate"].as_f64().unwrap_or(0.0)
     };
     eventually("a burn rate", DEADLINE, async || rate().await > 0.0).await;
@@ -320,7 +328,7 @@ async fn a_server_forwards_its_requests_to_another() {
     eventually("an alert", DEADLINE, async || {
         assert_eq!(sender.server.status("/v1/search?q=lamp").await, 503);
         receiver
-            .text("/v1/incidents")
+            .read("/v1/incidents")
             .await
             .contains("\"alerting\":true")
     })
@@ -332,17 +340,21 @@ async fn a_server_forwards_its_requests_to_another() {
 async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;
-    let variables = [("STANCHION_DATABASE__URL", database.url())];
+
     // Like the key of the receiver, this one must be older than the server to stay in its cache.
     let site = Site::new();
-    succeed(site.command(&["migrate"]).envs(variables)).await;
-    let key = new_key(site.command(&[]).envs(variables), "telemetry:write").await;
-    let receiver = Receiver::start(&variables).await;
+    succeed(site.command(&["migrate"]).on_database(database.url())).await;
+    let key = new_key(
+        site.command(&[]).on_database(database.url()),
+        "telemetry:write",
+    )
+    .await;
+    let receiver = Receiver::start_on(database.url(), &[]).await;
     let alert = |status, name, job| json!({"status": status, "labels": {"alertname": name, "job": job}, "startsAt": Clock::system().now()});
     let alerts = json!({"alerts": [alert("firing", "A", "web"), alert("resolved", "A", "a"), alert("firing", "IncidentOpen", "b")]});
     let notify = async || {
         receiver
-            .with(&key, Method::POST, "/v1/alerts")
+            .post_as(&key, "/v1/alerts")
             .json(&alerts)
             .read_json()
             .await["items"]
@@ -361,7 +373,7 @@ async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards
     );
     postgres.stop().await;
     receiver.wait_for("/v1/incidents", "GET /cart").await;
-    assert_contains(&receiver.text("/v1/incidents").await, "\"complete\":false");
+    assert_contains(&receiver.read("/v1/incidents").await, "\"complete\":false");
     assert_contains(
         &succeed(receiver.command("investigate")).await,
         "Cause: Added time in web",
@@ -416,10 +428,10 @@ async fn applications_with_the_rust_sdk_can_export_their_spans() {
         ("STANCHION_TELEMETRY__SERVICE_NAME", "web"),
     ];
     let sender = Receiver::start(&variables).await;
-    sender.text("/v1/products").await;
+    sender.read("/v1/products").await;
     sender.server.stop().await;
     eventually("a trace", DEADLINE, async || {
-        let metrics = receiver.text("/metrics").await;
+        let metrics = receiver.read("/metrics").await;
         let bytes = metrics
             .lines()
             .find_map(|line| line.strip_prefix("stanchion_incident_trace_bytes "));

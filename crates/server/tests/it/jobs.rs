@@ -6,42 +6,30 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Process, TempDir, assert_contains, hold};
+use stanchion_testkit::{Fetch as _, Process, assert_contains, hold, id_of};
 
-use crate::process::{directory_with_database, fail, new_key, stanchion, succeed};
-use crate::server::{Fetch as _, Server, id_of, serve};
+use crate::deployment::Deployment;
+use crate::process::{fail, stanchion, succeed};
+use crate::site::Site;
 
-/// A server that detects expired leases quickly, with a key for jobs.
-pub(crate) struct JobsClient {
-    pub(crate) server: Server,
-    directory: TempDir,
-}
+/// A server that detects expired leases quickly, and requests for its queue `mail`.
+pub(crate) struct JobsClient(Deployment);
 
 impl Deref for JobsClient {
-    type Target = Server;
+    type Target = Deployment;
 
-    fn deref(&self) -> &Server {
-        &self.server
+    fn deref(&self) -> &Deployment {
+        &self.0
     }
 }
 
 impl JobsClient {
     pub(crate) async fn open() -> Self {
-        Self::open_with(|process| process).await
+        Self::with_config("").await
     }
 
-    /// Starts the server with a changed configuration.
-    async fn open_with(change: impl FnOnce(Process) -> Process) -> Self {
-        let directory = directory_with_database().await;
-        let key = new_key(
-            stanchion(directory.path()),
-            "jobs:enqueue,jobs:work,jobs:admin",
-        )
-        .await;
-        let process = serve(directory.path()).env("STANCHION_JOBS__LEASE_MS", "1000");
-        let mut server = Server::start(change(process)).await;
-        server.key = key;
-        Self { server, directory }
+    async fn with_config(config: &str) -> Self {
+        Self(Deployment::on_sqlite(&format!("jobs.lease_ms = 1000\n{config}")).await)
     }
 
     pub(crate) async fn enqueue(&self, kind: &str, args: Value) -> String {
@@ -72,7 +60,7 @@ impl JobsClient {
 
     /// A `stanchion jobs` command on the database of the server.
     fn command(&self, arguments: &[&str]) -> Process {
-        stanchion(self.directory.path()).arg("jobs").args(arguments)
+        self.site.command(&["jobs"]).args(arguments)
     }
 }
 
@@ -83,8 +71,8 @@ async fn jobs_of_a_dead_worker_are_retried_and_counted() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_server_without_a_worker_still_detects_expired_leases() {
-    let idle = |process: Process| process.env("STANCHION_JOBS__EMBEDDED_WORKER", "false");
-    assert_retried_after_a_lost_lease(JobsClient::open_with(idle).await).await;
+    let client = JobsClient::with_config("jobs.embedded_worker = false").await;
+    assert_retried_after_a_lost_lease(client).await;
 }
 
 async fn assert_retried_after_a_lost_lease(client: JobsClient) {
@@ -239,8 +227,8 @@ async fn the_command_line_discards_and_cancels_more_jobs_than_one_step() {
 
 #[tokio::test]
 async fn the_command_line_limits_a_key_to_queues() {
-    let directory = directory_with_database().await;
-    let key = |arguments: &[&str]| stanchion(directory.path()).arg("key").args(arguments);
+    let site = Site::on_sqlite().await;
+    let key = |arguments: &[&str]| stanchion(site.path()).arg("key").args(arguments);
     let create = |queues| {
         key(&[
             "create",

@@ -6,11 +6,12 @@ use std::time::Duration;
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 use stanchion_testkit::{
-    Postgres, PostgresOptions, Process, Redis, RedisOptions, assert_contains, eventually,
+    Fetch as _, Postgres, PostgresOptions, Process, Redis, RedisOptions, assert_contains,
+    eventually,
 };
 
-use crate::process::{new_key, stanchion, succeed};
-use crate::server::{Fetch as _, Server, serve, status};
+use crate::process::{Arguments as _, new_key, stanchion, succeed};
+use crate::server::{Server, serve, status};
 use crate::site::Site;
 
 /// Time until another server uses a changed limit. It is usually one or two seconds, and longer on a busy machine.
@@ -25,7 +26,7 @@ fn limited(directory: &Path, limits: &str) -> Process {
 }
 
 async fn get(server: &Server, path: &str) -> Response {
-    server.anonymous(Method::GET, path).fetch().await
+    server.visit(path).fetch().await
 }
 
 #[tokio::test]
@@ -36,7 +37,7 @@ async fn two_servers_on_one_sqlite_file_share_a_changed_limit() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn two_servers_on_postgres_share_a_changed_limit() {
-    assert_change_is_shared(Site::on_postgres().await.migrated().await).await;
+    assert_change_is_shared(Site::on_postgres().await).await;
 }
 
 async fn assert_change_is_shared(site: Site) {
@@ -45,19 +46,21 @@ async fn assert_change_is_shared(site: Site) {
     let key = &new_key(site.command(&[]), "limits:admin,limits:check").await;
     for burst in [5, 7] {
         let body = json!({"rate": {"tokens": 1000, "period_seconds": 1}, "burst": burst});
-        let put = first.with(key, Method::PUT, "/v1/limits/mails").json(&body);
+        let put = first
+            .request_as(key, Method::PUT, "/v1/limits/mails")
+            .json(&body);
         assert!(status(put).await < 300);
         eventually("the other server uses the new limit", WITHIN, || async {
-            let check = second.with(key, Method::POST, "/v1/limits/check");
+            let check = second.post_as(key, "/v1/limits/check");
             let check = check.json(&json!({"limit": "mails", "key": "k", "cost": burst}));
             status(check).await == 200
         })
         .await;
     }
-    let delete = first.with(key, Method::DELETE, "/v1/limits/mails");
+    let delete = first.request_as(key, Method::DELETE, "/v1/limits/mails");
     assert_eq!(status(delete).await, 204);
     eventually("the other server has deleted the limit", WITHIN, || async {
-        let check = second.with(key, Method::POST, "/v1/limits/check");
+        let check = second.post_as(key, "/v1/limits/check");
         status(check.json(&json!({"limit": "mails", "key": "k"}))).await == 404
     })
     .await;
@@ -67,7 +70,7 @@ async fn assert_change_is_shared(site: Site) {
 
 #[tokio::test]
 async fn the_default_limit_applies_only_to_anonymous_callers() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let process = site.serve();
     let server = Server::with_key(process.env("STANCHION_LIMITER__ENABLED", "true")).await;
     let response = get(&server, "/v1/products?limit=1").await;
@@ -90,7 +93,7 @@ async fn the_default_limit_applies_only_to_anonymous_callers() {
 
 #[tokio::test]
 async fn configured_limits_replace_the_default_and_reject_with_429() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let limits = "[{ name = 'tiny', rate = '1/s', burst = 1, per = 'client' }]";
     let server = Server::start(limited(site.path(), limits)).await;
     assert_eq!(server.status("/v1/products").await, 200);
@@ -111,7 +114,7 @@ async fn configured_limits_replace_the_default_and_reject_with_429() {
 
 #[tokio::test]
 async fn limits_can_be_disabled() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let limits = "[{ name = 'never', rate = '1/day', burst = 1, per = 'global' }]";
     let process = limited(site.path(), limits).env("STANCHION_LIMITER__ENABLED", "false");
     let server = Server::start(process).await;
@@ -138,7 +141,7 @@ async fn a_daily_limit_starts_full_and_a_restart_grants_nothing_twice() {
         (", shared = false, initial = 'auto'", [0, 0]),
         (", initial = 'full'", [1, 1]),
     ] {
-        let site = Site::new();
+        let site = Site::on_sqlite().await;
         let limits =
             format!("[{{ name = 'daily', rate = '1/day', burst = 1, per = 'route'{more} }}]");
         let server = Server::start(limited(site.path(), &limits)).await;
@@ -157,7 +160,7 @@ async fn a_daily_limit_starts_full_and_a_restart_grants_nothing_twice() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_daily_limit_starts_full_in_a_new_redis() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let redis = Redis::start(RedisOptions::default()).await;
     let limits = "[{ name = 'daily', rate = '1/24h', burst = 1, per = 'route', initial = 'auto' }]";
     let process = || {
@@ -177,7 +180,7 @@ async fn a_daily_limit_starts_full_in_a_new_redis() {
 
 #[tokio::test]
 async fn the_networks_of_an_ipv6_prefix_share_a_bucket() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let limits = "[{ name = 'daily', rate = '1/day', burst = 1, per = 'client', shared = false }]";
     let process = limited(site.path(), limits)
         .env("STANCHION_LIMITER__IPV6_PREFIX", "48")
@@ -188,7 +191,7 @@ async fn the_networks_of_an_ipv6_prefix_share_a_bucket() {
         ("2001:db8:1:2::1", 429),
         ("2001:db8:2:1::1", 200),
     ] {
-        let request = server.anonymous(Method::GET, "/v1/products");
+        let request = server.visit("/v1/products");
         let request = request.header("x-forwarded-for", client);
         assert_eq!(status(request).await, expected, "{client}");
     }
@@ -197,20 +200,28 @@ async fn the_networks_of_an_ipv6_prefix_share_a_bucket() {
 
 #[tokio::test]
 async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let process = || site.serve().env("STANCHION_LIMITER__BACKEND", "memory");
     let first = Server::start(process()).await;
     let key = &new_key(stanchion(site.path()), "limits:admin,limits:check").await;
     let put = async |tokens: u64| {
         let body = json!({"rate": {"tokens": tokens, "period_seconds": 86_400}, "burst": 5});
-        assert!(status(first.with(key, Method::PUT, "/v1/limits/mails").json(&body)).await < 300);
+        assert!(
+            status(
+                first
+                    .request_as(key, Method::PUT, "/v1/limits/mails")
+                    .json(&body)
+            )
+            .await
+                < 300
+        );
     };
     put(86_400_000_000).await;
     // This server is younger than the limit, so its buckets start empty.
     let second = Server::start(process()).await;
     put(1).await;
     let check = async |server: &Server, customer: &str| {
-        let request = server.with(key, Method::POST, "/v1/limits/check?enforce");
+        let request = server.post_as(key, "/v1/limits/check?enforce");
         status(request.json(&json!({"limit": "mails", "key": customer, "cost": 5}))).await
     };
     for server in [&first, &second] {
@@ -225,7 +236,7 @@ async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let redis = Redis::start(RedisOptions::default()).await;
     let limits =
         "[{ name = 'mails', rate = '1000/s', burst = 10, per = 'check', fallback = 'share' }]";
@@ -239,7 +250,7 @@ async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
     let key = &new_key(stanchion(site.path()), "limits:check").await;
     redis.sigkill();
     let check = async |server: &Server, cost: u64| {
-        let request = server.with(key, Method::POST, "/v1/limits/check");
+        let request = server.post_as(key, "/v1/limits/check");
         let request = request.json(&json!({"limit": "mails", "key": "k", "cost": cost}));
         request.read_json().await
     };
@@ -263,27 +274,26 @@ async fn anonymous_reads_fail_open_during_an_outage_of_the_database() {
     let database = postgres.empty_database().await;
     let site = Site::new();
     let limits = "[{ name = 'slow', rate = '1/h', burst = 2, per = 'client' }]";
-    let process = limited(site.path(), limits).env("STANCHION_DATABASE__URL", database.url());
-    let process = process.env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
+    let process = limited(site.path(), limits).migrating(database.url());
     // Unlike the keys of operators, this one is not cached before its first use.
     let key = new_key(process.without_args(), "limits:admin").await;
     let server = Server::start(process).await;
     assert_eq!(server.status("/v1/products").await, 200);
     postgres.sigkill().await;
     assert_eq!(admitted(&server, "/v1/products").await, 2, "one more burst");
-    let with_key = server.with(&key, Method::GET, "/v1/limits");
+    let with_key = server.get_as(&key, "/v1/limits");
     assert_eq!(status(with_key).await, 503, "a valid key is no guess");
 }
 
 #[tokio::test]
 async fn after_a_restart_anonymous_reads_fail_open_but_guesses_do_not() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let limits = "[{ name = 'daily', rate = '1/day', burst = 3, per = 'client', shared = false }]";
     for expected in [401, 429] {
         let server = Server::start(limited(site.path(), limits)).await;
         assert_eq!(server.status("/v1/products").await, 200);
         assert_eq!(
-            status(server.with("guess", Method::GET, "/v1/products")).await,
+            status(server.get_as("guess", "/v1/products")).await,
             expected
         );
         assert_eq!(admitted(&server, "/v1/products").await, 1);
@@ -293,7 +303,7 @@ async fn after_a_restart_anonymous_reads_fail_open_but_guesses_do_not() {
 
 #[tokio::test]
 async fn a_check_reaches_only_the_configured_limits_that_are_meant_for_its_key() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let limits = "[{ name = 'checkout', rate = '9/s', burst = 9, per = 'route', routes = ['POST /v1/reservations'] }, \
         { name = 'mails', rate = '9/s', burst = 9, per = 'check' }, { name = 'searches', rate = '9/s', burst = 9, per = 'check' }]";
     let server = Server::start(limited(site.path(), limits)).await;
@@ -302,7 +312,7 @@ async fn a_check_reaches_only_the_configured_limits_that_are_meant_for_its_key()
     let created: Value = serde_json::from_str(&created).unwrap();
     for (limit, expected) in [("checkout", 403), ("searches", 403), ("mails", 200)] {
         let body = json!({"limit": limit, "key": "POST /v1/reservations", "cost": 10_000_000, "postpaid": true});
-        let check = server.with(
+        let check = server.request_as(
             created["key"].as_str().unwrap(),
             Method::POST,
             "/v1/limits/check",
@@ -317,11 +327,11 @@ async fn a_check_reaches_only_the_configured_limits_that_are_meant_for_its_key()
 
 #[tokio::test]
 async fn guesses_through_a_local_proxy_are_limited_and_stop_no_scrape() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let limits = "[{ name = 'all', rate = '1/h', burst = 2, per = 'client', initial = 'full' }]";
     let server = Server::start(limited(site.path(), limits)).await;
     for expected in [401, 401, 429] {
-        let guess = server.with("garbage", Method::GET, "/metrics");
+        let guess = server.get_as("garbage", "/metrics");
         assert_eq!(
             status(guess.header("x-forwarded-for", "203.0.113.7")).await,
             expected

@@ -24,7 +24,7 @@ async fn a_dry_run_lists_the_steps_and_changes_nothing() {
     assert_contains(&site.succeed(DRY_RUN).await, "would apply store/0001_init");
     assert_eq!(site.path().read_dir().expect("a directory").count(), 0);
 
-    let site = site.migrated().await;
+    site.succeed(&["migrate"]).await;
     assert_eq!(site.succeed(DRY_RUN).await, "the schema is up to date\n");
     downgrade(&site);
     let read = || std::fs::read(site.path().join("shop.db")).expect("a file");
@@ -39,7 +39,7 @@ async fn a_dry_run_lists_the_steps_and_changes_nothing() {
 
 #[tokio::test]
 async fn a_command_that_upgrades_sqlite_keeps_a_copy_and_says_where() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     for command in ["migrate", "export"] {
         downgrade(&site);
         let (status, process) = finish(site.command(&[command])).await;
@@ -52,7 +52,7 @@ async fn a_command_that_upgrades_sqlite_keeps_a_copy_and_says_where() {
 
 #[tokio::test]
 async fn commands_name_the_release_that_can_read_a_newer_database() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let step =
         "INSERT INTO stanchion_stock.migrations (version, name, checksum, applied_by, min_release)
         VALUES (99, 'new', '', '99.3.0', '99.2.0')";
@@ -70,7 +70,7 @@ async fn commands_name_the_release_that_can_read_a_newer_database() {
 
 #[tokio::test]
 async fn a_refused_backup_names_its_release_and_leaves_the_target_alone() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     site.succeed(&["backup", "one"]).await;
     let manifest = std::fs::read(site.path().join("one/manifest.json")).expect("a manifest");
     let manifest: Value = serde_json::from_slice(&manifest).expect("JSON");

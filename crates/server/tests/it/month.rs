@@ -12,25 +12,27 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_testkit::month::{self, DAMAGED, Shop, WAREHOUSE};
-use stanchion_testkit::{Process, assert_contains, eventually};
+use stanchion_testkit::{Fetch as _, Process, assert_contains, eventually, id_of, small_or_large};
 
-use crate::events::shop::Webhook;
-use crate::process::DEADLINE;
-use crate::server::{Fetch as _, Server, id_of};
+use crate::process::{Arguments as _, DEADLINE};
+use crate::server::Server;
 use crate::site::Site;
+use crate::webhook::Webhook;
 
 /// The step of a reservation before which the server is killed. It is near the middle of the month.
-const CRASH_STEP: u64 = 400;
+fn crash_step() -> u64 {
+    small_or_large(100, 400)
+}
 
 #[tokio::test]
 async fn a_month_of_a_shop_matches_its_shelves_on_sqlite() {
-    run_month(&Site::new(), 1).await;
+    run_month(&Site::on_sqlite().await, 1).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_month_of_a_shop_matches_its_shelves_on_postgres() {
-    run_month(&Site::on_postgres().await.migrated().await, 2).await;
+    run_month(&Site::on_postgres().await, 2).await;
 }
 
 async fn run_month(site: &Site, seed: u64) {
@@ -53,11 +55,11 @@ async fn run_month(site: &Site, seed: u64) {
         handled_events: RefCell::default(),
         offers: RefCell::default(),
     };
-    let summary = month::run(&shop, seed).await;
+    let summary = month::run_days(&shop, seed, small_or_large(8, 30)).await;
     if let Some(failure) = summary.failure {
         panic!("{}\n{}", failure.what, failure.diary);
     }
-    assert!(shop.steps.get() > CRASH_STEP, "the month had no crash");
+    assert!(shop.steps.get() > crash_step(), "the month had no crash");
     sell_out_and_crash(&shop, &summary.for_sale).await;
     assert_contains(&site.succeed(&["audit"]).await, "the ledger is consistent");
 }
@@ -84,7 +86,9 @@ async fn sell_out_and_crash(shop: &HttpShop<'_>, for_sale: &BTreeMap<&str, i64>)
 }
 
 fn serve(site: &Site) -> Process {
-    site.serve().env("STANCHION_CONFIG", "month.toml")
+    site.serve()
+        .without_search()
+        .env("STANCHION_CONFIG", "month.toml")
 }
 
 struct HttpShop<'a> {
@@ -112,8 +116,7 @@ impl HttpShop<'_> {
         let old = self.server();
         old.running.sigkill();
         old.running.wait(DEADLINE).await;
-        let mut new = Server::start(serve(self.site)).await;
-        new.key.clone_from(&old.key);
+        let new = Server::start(serve(self.site)).await.using(&old.key);
         self.server.replace(Rc::new(new));
     }
 
@@ -141,7 +144,7 @@ impl HttpShop<'_> {
     /// Sends a step of a reservation or a new one. Returns `None` if there are too few units.
     async fn step(&self, path: &str, body: Option<Value>) -> Option<Value> {
         self.steps.update(|steps| steps + 1);
-        if self.steps.get() == CRASH_STEP {
+        if self.steps.get() == crash_step() {
             self.crash().await;
         }
         let mut request = self
@@ -180,14 +183,14 @@ impl Shop for HttpShop<'_> {
         self.server().product(sku).await;
         let settings = json!({"backorder_limit": backorder_limit});
         self.server()
-            .ok(Method::PATCH, &format!("/v1/stock/{sku}"), settings)
+            .patch(&format!("/v1/stock/{sku}"), settings)
             .await;
     }
 
     async fn allow_preorders(&self, sku: &str, units: i64) {
         let settings = json!({"backorder_limit": units, "preorder": true});
         self.server()
-            .ok(Method::PATCH, &format!("/v1/stock/{sku}"), settings)
+            .patch(&format!("/v1/stock/{sku}"), settings)
             .await;
     }
 

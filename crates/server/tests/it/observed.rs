@@ -1,9 +1,9 @@
 //! Logs and metrics of a running server.
 
 use serde_json::Value;
-use stanchion_testkit::{assert_contains, http_client};
+use stanchion_testkit::{Fetch as _, assert_contains, http_client};
 
-use crate::server::{Fetch as _, Server};
+use crate::server::Server;
 use crate::site::Site;
 use crate::work::metrics_at;
 
@@ -14,7 +14,7 @@ pub(crate) const PARENT: &str = "00f067aa0ba902b7";
 
 /// Sends a request in the trace of the client.
 pub(crate) async fn request_in_trace(server: &Server, path: &str) {
-    let request = server.anonymous(reqwest::Method::GET, path);
+    let request = server.visit(path);
     let request = request.header("traceparent", format!("00-{TRACE}-{PARENT}-01"));
     let response = request.fetch().await;
     assert!(response.status().is_success());
@@ -22,7 +22,7 @@ pub(crate) async fn request_in_trace(server: &Server, path: &str) {
 
 #[tokio::test]
 async fn log_lines_of_a_request_contain_the_trace_id_of_the_client() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let process = site
         .serve()
         .env("STANCHION_TELEMETRY__LOG", "json")
@@ -43,7 +43,7 @@ async fn log_lines_of_a_request_contain_the_trace_id_of_the_client() {
 
 #[tokio::test]
 async fn metrics_can_have_a_separate_listener() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let process = site
         .serve()
         .env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0");

@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
-use stanchion_testkit::{Process, TempDir};
+use stanchion_testkit::Process;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use crate::process::{Arguments as _, DEADLINE, configured};
 use crate::server::Server;
+use crate::site::Site;
 
 /// Starts a server after this `ulimit` command.
 async fn start(directory: &Path, ulimit: &str) -> Server {
@@ -19,8 +20,8 @@ async fn start(directory: &Path, ulimit: &str) -> Server {
 
 #[tokio::test]
 async fn a_server_raises_its_soft_limit_on_open_files() {
-    let directory = TempDir::new().expect("a directory");
-    let server = start(directory.path(), "ulimit -S -n 100").await;
+    let site = Site::on_sqlite().await;
+    let server = start(site.path(), "ulimit -S -n 100").await;
     let limits = format!("/proc/{}/limits", server.running.pid());
     let limits = std::fs::read_to_string(limits).expect("limits");
     let files = limits.lines().find(|line| line.contains("Max open files"));
@@ -31,8 +32,8 @@ async fn a_server_raises_its_soft_limit_on_open_files() {
 
 #[tokio::test]
 async fn a_hard_limit_below_the_maximum_number_of_connections_is_logged_and_idle_ones_make_room() {
-    let directory = TempDir::new().expect("a directory");
-    let server = start(directory.path(), "ulimit -n 200").await;
+    let site = Site::on_sqlite().await;
+    let server = start(site.path(), "ulimit -n 200").await;
     let warning = "the open file limit is too low for `server.max_connections`";
     server.logs(warning).await;
     let mut idle = Vec::new();

@@ -2,9 +2,9 @@ use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{assert_contains, assert_lacks, eventually};
+use stanchion_testkit::{Fetch as _, assert_contains, assert_lacks, eventually, id_of};
 
-use crate::server::{Fetch as _, Server, id_of, status};
+use crate::server::{Server, status};
 use crate::site::Site;
 
 /// One second is promised; the rest allows for a busy machine.
@@ -14,13 +14,13 @@ const PASSWORD: &str = "tulip gravel ferry";
 
 #[tokio::test]
 async fn a_session_ends_on_all_servers_on_sqlite() {
-    end_sessions(Site::new()).await;
+    end_sessions(Site::on_sqlite().await).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_session_ends_on_all_servers_on_postgres() {
-    end_sessions(Site::on_postgres().await.migrated().await).await;
+    end_sessions(Site::on_postgres().await).await;
 }
 
 /// Uses the link that a command has printed, and returns the session and its cookie.
@@ -52,18 +52,14 @@ async fn end_sessions(site: Site) {
     ] {
         let (session, cookie) = open_link(&first, &site.succeed(command).await).await;
         let read = || {
-            let request = second
-                .anonymous(Method::GET, "/v1/locations")
-                .header("cookie", &cookie);
+            let request = second.visit("/v1/locations").header("cookie", &cookie);
             status(request.header("authorization", format!("Session {}", id_of(&session))))
         };
         assert_eq!(read().await, 200);
         match change {
             "role" => {
                 let path = format!("/v1/people/{}", id_of(&session["person"]));
-                first
-                    .ok(Method::PATCH, &path, json!({"role": "warehouse"}))
-                    .await;
+                first.patch(&path, json!({"role": "warehouse"})).await;
             }
             "password" => {
                 site.succeed(&reset).await;

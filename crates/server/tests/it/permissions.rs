@@ -4,11 +4,13 @@ use std::fs::{Permissions, set_permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
+use reqwest::Method;
 use rustix::process::geteuid;
-use stanchion_testkit::{Process, eventually};
+use serde_json::Value;
+use stanchion_testkit::{Fetch as _, Process};
 
-use crate::process::{Arguments as _, DEADLINE, fail, succeed};
-use crate::server::Server;
+use crate::process::{Arguments as _, fail, succeed};
+use crate::server::{Server, photo};
 use crate::site::Site;
 
 fn set_mode(path: &Path, mode: u32) {
@@ -28,7 +30,7 @@ pub(crate) fn with_permissions(directory: &Path) -> Process {
 
 #[tokio::test]
 async fn a_start_without_write_permission_fails_with_the_file_and_its_owner() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let path = site.path().join("shop.db");
     // Stores the identity of the database.
     site.succeed(&["export"]).await;
@@ -72,17 +74,22 @@ fn shared_paths(directory: &Path) -> (Vec<String>, usize) {
 #[tokio::test]
 async fn new_files_are_readable_by_their_owner_only() {
     let site = Site::new();
-    let server = Server::demo(site.path()).await;
-    // The database, its log with an index, and originals.
-    let has_images = || async { shared_paths(site.path()).1 > 6 };
-    eventually("images are stored", DEADLINE, has_images).await;
+    let server = Server::with_key(site.serve()).await;
+    let product = format!("/v1/products/{}", server.product("LAMP").await);
+    let upload = server.request(Method::POST, &format!("{product}/images"));
+    let image = photo(1);
+    assert_eq!(upload.body(image).status().await, 202);
+    let has_image = |page: &Value| page["items"][0]["images"][0]["state"] == "ready";
+    server.until("/v1/search", has_image).await;
+    // The database, its log with an index, the search index, the original and its renditions.
+    assert!(shared_paths(site.path()).1 > 6);
     server.stop().await;
     assert_eq!(shared_paths(site.path()).0, Vec::<String>::new());
 }
 
 #[tokio::test]
 async fn a_public_file_with_secrets_causes_a_warning() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let config = site.path().join("stanchion.toml");
     let secret = "[auth]\nsecret = \"0123456789abcdef0123456789abcdef\"\n";
     set_mode(site.path(), 0o755);

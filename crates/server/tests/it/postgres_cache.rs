@@ -6,17 +6,16 @@ use reqwest::Method;
 use serde_json::json;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_testkit::{
-    Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, assert_contains, eventually,
-    free_port,
+    Fetch as _, Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, assert_contains,
+    eventually, free_port,
 };
 
-use crate::process::{
-    Arguments as _, DEADLINE, directory_with_database, fail, new_key, stanchion, succeed,
-};
-use crate::server::{Fetch as _, Server, serve};
+use crate::process::{Arguments as _, DEADLINE, fail, new_key, stanchion, succeed};
+use crate::server::{Server, serve};
+use crate::site::Site;
 
 async fn cache_status(server: &Server, path: &str) -> String {
-    let response = server.anonymous(Method::GET, path).fetch().await;
+    let response = server.visit(path).fetch().await;
     let status = response.headers()["cache-status"].to_str();
     status.expect("a string").to_owned()
 }
@@ -35,19 +34,19 @@ async fn new_product(server: &Server) -> String {
 
 #[tokio::test]
 async fn a_command_shows_the_statistics_and_removes_entries_from_running_servers() {
-    let directory = TempDir::new().expect("a directory");
-    let process = serve(directory.path());
+    let site = Site::on_sqlite().await;
+    let process = site.serve();
     let server = Server::with_key(process.env("STANCHION_CACHE__WARM_PRODUCTS", "0")).await;
     let path = new_product(&server).await;
     let id = path.rsplit('/').next().expect("an id");
     for purge in [&["cache", "purge", id][..], &["cache", "purge", "--all"]] {
         wait_for_hit(&server, &path).await;
-        succeed(stanchion(directory.path()).args(purge)).await;
+        succeed(stanchion(site.path()).args(purge)).await;
         let is_removed = || async { cache_status(&server, &path).await == "stanchion; fwd=miss" };
         eventually("the product is removed", DEADLINE, is_removed).await;
     }
     let url = format!("{}/metrics", server.base);
-    let stats = || stanchion(directory.path()).args(["cache", "stats", "--url", &url]);
+    let stats = || stanchion(site.path()).args(["cache", "stats", "--url", &url]);
     let table = succeed(stats()).await;
     let table = table.split_whitespace().collect::<Vec<_>>().join(" ");
     assert_contains(&table, "products 1 entries");
@@ -68,7 +67,7 @@ async fn first_read_is_hit(server: &Server, path: &str, name: &str) -> bool {
     assert_eq!(changed.status(), 200);
     // The server can load the product meanwhile.
     assert_eq!(server.status("/healthz").await, 200);
-    let read = server.anonymous(Method::GET, path).fetch().await;
+    let read = server.visit(path).fetch().await;
     let is_hit = read.headers()["cache-status"] == "stanchion; hit";
     let product: serde_json::Value = read.json().await.expect("JSON");
     assert_eq!(product["name"], name);
@@ -78,8 +77,8 @@ async fn first_read_is_hit(server: &Server, path: &str, name: &str) -> bool {
 #[tokio::test]
 async fn a_changed_product_is_cached_before_its_first_read_only_with_the_policy_through() {
     for policy in ["aside", "through"] {
-        let directory = TempDir::new().expect("a directory");
-        let process = serve(directory.path());
+        let site = Site::on_sqlite().await;
+        let process = site.serve();
         let server = Server::with_key(process.env("STANCHION_CACHE__POLICY", policy)).await;
         let path = new_product(&server).await;
         wait_for_hit(&server, &path).await;
@@ -97,13 +96,12 @@ async fn a_changed_product_is_cached_before_its_first_read_only_with_the_policy_
 
 #[tokio::test]
 async fn popular_products_are_cached_before_the_first_request() {
-    let directory = directory_with_database().await;
-    let key = new_key(stanchion(directory.path()), "catalog:write").await;
-    let mut server = Server::start(serve(directory.path())).await;
-    server.key = key;
+    let site = Site::on_sqlite().await;
+    let key = new_key(stanchion(site.path()), "catalog:write").await;
+    let server = Server::start(site.serve()).await.using(&key);
     let path = new_product(&server).await;
     server.stop().await;
-    let server = Server::start(serve(directory.path())).await;
+    let server = Server::start(site.serve()).await;
     for path in [path.as_str(), "/v1/products/product-mine-1"] {
         assert_eq!(cache_status(&server, path).await, "stanchion; hit");
     }
@@ -113,11 +111,11 @@ async fn popular_products_are_cached_before_the_first_request() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_server_starts_although_it_cannot_load_popular_products() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    succeed(process().arg("migrate")).await;
-    let other = PgConnection::connect(database.url()).await;
+    let site = Site::on_postgres().await;
+
+    let process = || site.command(&[]);
+
+    let other = PgConnection::connect(site.postgres().url()).await;
     let mut other = other.expect("a session");
     let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.products");
     lock.execute(&mut other).await.expect("a lock");
@@ -131,15 +129,15 @@ async fn a_server_starts_although_it_cannot_load_popular_products() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_cached_product_that_differs_from_the_database_is_reported() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let process = serve(directory.path()).migrating(database.url());
+    let site = Site::on_postgres().await;
+
+    let process = site.serve();
     let server = Server::with_key(process).await;
     let path = new_product(&server).await;
     let is_cached = || async { cache_status(&server, &path).await == "stanchion; fwd=miss" };
     eventually("the product is loaded", DEADLINE, is_cached).await;
     // Only a bug in the server, or another application, changes a product without the change feed.
-    database
+    site.postgres()
         .psql("UPDATE stanchion_catalog.products SET version = version + 1")
         .await;
     let is_reported = || async {
@@ -155,9 +153,9 @@ async fn a_cached_product_that_differs_from_the_database_is_reported() {
 
 #[tokio::test]
 async fn a_cache_that_is_larger_than_the_memory_is_rejected() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::on_sqlite().await;
     let bytes = (1_u64 << 40).to_string();
-    let process = serve(directory.path()).env("STANCHION_CACHE__L1_BYTES", bytes);
+    let process = site.serve().env("STANCHION_CACHE__L1_BYTES", bytes);
     let complaint = fail(process).await;
     assert_contains(&complaint, "`cache.l1_bytes` is 1099511627776");
 }

@@ -2,10 +2,10 @@
 
 use futures_util::future::join_all;
 use serde_json::json;
-use stanchion_testkit::{PgBouncer, Postgres, TempDir, assert_contains};
+use stanchion_testkit::{PgBouncer, Postgres, TempDir, assert_contains, id_of};
 
 use crate::process::{Arguments as _, new_key, stanchion, succeed};
-use crate::server::{Server, id_of, serve};
+use crate::server::{Server, serve};
 
 const CLIENTS: usize = 32;
 /// Tokens of a limit that all clients check.
@@ -52,8 +52,7 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
     succeed(migrate.arg("migrate")).await;
     let scopes = "catalog:write,stock:read,stock:write,jobs:enqueue,jobs:work,jobs:admin,limits:check,limits:admin";
     let key = new_key(on(stanchion(directory.path())), scopes).await;
-    let mut server = Server::start(on(serve(directory.path()))).await;
-    server.key = key;
+    let server = Server::start(on(serve(directory.path()))).await.using(&key);
     server.product("HOT").await;
     server.adjust("HOT", CLIENTS as i64 + 7).await;
     let limit = json!({"rate": {"tokens": 1, "period_seconds": 86_400}, "burst": BURST});

@@ -1,14 +1,15 @@
 //! Runs the `stanchion` binary.
 
-use std::ffi::OsStr;
 use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use stanchion_testkit::{GENEROUS_TIMEOUTS, Process, Running, Server, TempDir};
+use stanchion_testkit::{GENEROUS_TIMEOUTS, Process, Running, Server, small_or_large};
 
 /// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once on two busy cores.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(240);
+
+const MAX_CONNECTIONS: &str = "STANCHION_DATABASE__MAX_CONNECTIONS";
 
 /// The binary with the SQLite database `shop.db` in `directory`, with generous timeouts, and without rate limits or a delay of its
 /// shutdown.
@@ -23,7 +24,7 @@ pub(crate) fn configured(process: Process, directory: &Path) -> Process {
         .envs(GENEROUS_TIMEOUTS)
         // Nothing listens there, so every test also shows that requests for loopback bypass a proxy.
         .env("ALL_PROXY", "http://127.0.0.1:1")
-        .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
+        .on_database("sqlite:shop.db")
         .env("STANCHION_LIMITER__ENABLED", "false")
         .env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "0")
 }
@@ -33,11 +34,13 @@ pub(crate) trait Arguments {
     /// Runs a server on a free port.
     fn serving(self) -> Self;
     /// Uses the database at `url`.
-    fn on_database(self, url: impl AsRef<OsStr>) -> Self;
+    fn on_database(self, url: impl AsRef<str>) -> Self;
     /// Uses the database at `url`, and creates its tables.
-    fn migrating(self, url: impl AsRef<OsStr>) -> Self;
+    fn migrating(self, url: impl AsRef<str>) -> Self;
     /// Uses the timeouts of a new installation, for a test that waits for them or reads the configuration.
     fn with_default_timeouts(self) -> Self;
+    /// Builds no search index, except in the large form of a test. It is for tests that write a lot and never search.
+    fn without_search(self) -> Self;
 }
 
 impl Arguments for Process {
@@ -45,13 +48,22 @@ impl Arguments for Process {
         self.args(["serve", "--listen", "127.0.0.1:0"])
     }
 
-    fn on_database(self, url: impl AsRef<OsStr>) -> Self {
-        self.env("STANCHION_DATABASE__URL", url)
+    fn on_database(self, url: impl AsRef<str>) -> Self {
+        let is_sqlite = url.as_ref().starts_with("sqlite:");
+        // Each connection to SQLite parses the schema, which is a large part of a short process's work.
+        let connections = small_or_large(is_sqlite.then_some((MAX_CONNECTIONS, "2")), None);
+        self.env("STANCHION_DATABASE__URL", url.as_ref())
+            .env_remove(MAX_CONNECTIONS)
+            .envs(connections)
     }
 
-    fn migrating(self, url: impl AsRef<OsStr>) -> Self {
+    fn migrating(self, url: impl AsRef<str>) -> Self {
         self.on_database(url)
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+    }
+
+    fn without_search(self) -> Self {
+        self.env("STANCHION_SEARCH__ENABLED", small_or_large("false", "true"))
     }
 
     fn with_default_timeouts(mut self) -> Self {
@@ -60,13 +72,6 @@ impl Arguments for Process {
         }
         self
     }
-}
-
-/// Creates a directory with the empty database `shop.db`.
-pub(crate) async fn directory_with_database() -> TempDir {
-    let directory = TempDir::new().expect("a directory");
-    succeed(stanchion(directory.path()).arg("migrate")).await;
-    directory
 }
 
 /// Runs a command until it exits.

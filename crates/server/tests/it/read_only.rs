@@ -7,17 +7,17 @@ use std::path::Path;
 use reqwest::Method;
 use serde_json::json;
 use stanchion_testkit::{
-    Postgres, PostgresOptions, Process, TempDir, assert_contains, assert_lacks, eventually,
-    free_port, http_client,
+    Fetch as _, Postgres, PostgresOptions, Process, TempDir, assert_contains, assert_lacks,
+    eventually, free_port, http_client, id_of,
 };
 
-use crate::events::shop::{Webhook, configured};
 use crate::permissions::with_permissions;
 use crate::process::{
-    Arguments as _, DEADLINE, directory_with_database, fail, finish, new_key, stanchion, succeed,
-    terminate,
+    Arguments as _, DEADLINE, fail, finish, new_key, stanchion, succeed, terminate,
 };
-use crate::server::{Fetch as _, Server, id_of, product, status};
+use crate::server::{Server, product, status};
+use crate::site::Site;
+use crate::webhook::Webhook;
 
 /// Creates a product and a key.
 async fn fill(process: impl Fn() -> Process) {
@@ -54,12 +54,12 @@ async fn assert_readable(process: impl Fn() -> Process, directory: &Path) {
 
 #[tokio::test]
 async fn a_sqlite_file_in_a_read_only_directory_can_be_read() {
-    let directory = directory_with_database().await;
+    let site = Site::on_sqlite().await;
     let other = TempDir::new().expect("a directory");
-    fill(|| stanchion(directory.path())).await;
-    let set_mode = |mode| set_permissions(directory.path(), Permissions::from_mode(mode));
+    fill(|| stanchion(site.path())).await;
+    let set_mode = |mode| set_permissions(site.path(), Permissions::from_mode(mode));
     set_mode(0o555).expect("our own directory");
-    let process = || with_permissions(directory.path());
+    let process = || with_permissions(site.path());
     assert_readable(process, other.path()).await;
     let check = fail(process().args(["serve", "--check"])).await;
     set_mode(0o755).expect("our own directory");
@@ -68,11 +68,11 @@ async fn a_sqlite_file_in_a_read_only_directory_can_be_read() {
 
 #[tokio::test]
 async fn a_directory_that_cannot_be_written_is_reported_before_the_first_upload() {
-    let directory = directory_with_database().await;
-    let locked = directory.path().join("locked");
+    let site = Site::on_sqlite().await;
+    let locked = site.path().join("locked");
     std::fs::create_dir(&locked).expect("a directory");
     set_permissions(&locked, Permissions::from_mode(0o555)).expect("our own directory");
-    let process = || with_permissions(directory.path());
+    let process = || with_permissions(site.path());
     let check = ["serve", "--check"];
     for command in [&check[..], &["serve", "--listen", "127.0.0.1:0"], &["work"]] {
         let complaint = fail(process().env("TMPDIR", &locked).args(command)).await;
@@ -117,18 +117,18 @@ async fn a_standby_of_postgres_can_be_read() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_server_and_a_worker_start_on_a_standby_and_take_up_their_work_after_its_promotion() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let old_hook = Webhook::start().await;
     let new_hook = Webhook::start().await;
     let config = old_hook.section("old", "*");
-    let process = configured(&directory, &config).migrating(postgres.url());
+    let process = site.configured(&config).migrating(postgres.url());
     let first = Server::with_key(process.serving()).await;
     first.product("TENT").await;
     first.adjust("TENT", 1).await;
     first.stop().await;
     // The search index on disk lacks this product.
-    let import = stanchion(directory.path()).on_database(postgres.url());
+    let import = stanchion(site.path()).on_database(postgres.url());
     let lamp = product("LAMP").to_string();
     succeed(import.args(["import", "-"]).input(lamp.as_bytes())).await;
     demote(&postgres).await;
@@ -138,11 +138,10 @@ async fn a_server_and_a_worker_start_on_a_standby_and_take_up_their_work_after_i
     let url = format!("postgres://postgres@{hosts}/postgres");
     let limit = "[[limiter.limits]]\nname = 'new'\nrate = '1000/s'\nburst = 1000\nper = 'check'\n";
     let config = config + &new_hook.section("new", "*") + limit;
-    let process = configured(&directory, &config).migrating(url);
+    let process = site.configured(&config).migrating(url);
     let work = ["work", "--metrics-listen", "127.0.0.1:0"];
     let worker = process.without_args().args(work).start();
-    let mut server = Server::start(process.serving()).await;
-    server.key.clone_from(&first.key);
+    let server = Server::start(process.serving()).await.using(&first.key);
     serves_only_reads(&server).await;
     let metrics = worker.wait_for_line("metrics    http", DEADLINE).await;
     let metrics = metrics.rsplit(' ').next().expect("a URL");
@@ -198,7 +197,7 @@ async fn takes_up_its_work(server: &Server, hooks: [&Webhook; 2]) {
     let is_found = || async { server.text("/v1/search?q=desk").await.contains(&id) };
     eventually("the search finds the product", DEADLINE, is_found).await;
     let is_cached = || async {
-        let response = server.anonymous(Method::GET, "/v1/products").fetch().await;
+        let response = server.visit("/v1/products").fetch().await;
         response.headers()["cache-status"] == "stanchion; hit"
     };
     eventually("the cache works", DEADLINE, is_cached).await;

@@ -1,7 +1,7 @@
 //! Secrets in the output of the server, and on the network.
 
 use stanchion::config;
-use stanchion_testkit::{assert_contains, assert_lacks};
+use stanchion_testkit::{assert_contains, assert_lacks, small_or_large};
 
 use crate::process::{Arguments as _, fail, succeed};
 use crate::server::Server;
@@ -41,9 +41,15 @@ fn shown(text: &str, variables: &[(String, String)]) -> String {
 
 #[test]
 fn no_configuration_key_shows_the_password_of_a_url() {
-    for key in config::keys() {
+    for (number, key) in config::keys().enumerate() {
         let (section, name) = key.name.rsplit_once('.').expect("a section and a key");
-        for url in URLS {
+        // In the small form, only keys for URLs get all of them. The others take turns.
+        let step = if name.contains("url") {
+            1
+        } else {
+            small_or_large(9, 1)
+        };
+        for url in URLS.into_iter().skip(number % step).step_by(step) {
             for value in [
                 format!("\"{url}\""),
                 format!("[\"redis://h:6379\", \"{url}\"]"),
@@ -168,7 +174,7 @@ async fn a_public_address_without_tls_causes_a_warning() {
     let server = Server::start(public()).await;
     assert_eq!(server.status("/metrics").await, 401);
     for _ in 0..2 {
-        let request = server.anonymous(reqwest::Method::GET, "/v1/products");
+        let request = server.visit("/v1/products");
         request
             .header("x-forwarded-for", "192.0.2.1")
             .send()

@@ -5,16 +5,15 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use reqwest::Client;
-use stanchion_testkit::{TempDir, hold, http_builder, http_client};
+use stanchion_testkit::{hold, http_builder, http_client, small_or_large};
 use tokio::time::{Interval, MissedTickBehavior};
 
 use crate::process::{DEADLINE, terminate};
-use crate::server::{Server, serve};
+use crate::server::Server;
+use crate::site::Site;
 
 /// Interval between two health checks of a server.
 const CHECK: Duration = Duration::from_millis(100);
-/// Interval between two requests of a client.
-const REQUEST: Duration = Duration::from_millis(10);
 const CLIENTS: usize = 6;
 
 fn pace(interval: Duration) -> Interval {
@@ -53,7 +52,7 @@ impl Balancer {
     }
 
     async fn send_requests(&self, client: Client) {
-        let mut requests = pace(REQUEST);
+        let mut requests = pace(Duration::from_millis(small_or_large(50, 10)));
         while !self.has_ended.load(Ordering::Relaxed) {
             requests.tick().await;
             let next = self.next.fetch_add(1, Ordering::Relaxed);
@@ -86,10 +85,13 @@ impl Balancer {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rolling_restart_fails_no_request() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::on_sqlite().await;
     // The balancer must see a failed check within this delay, even if a busy machine stalls it for seconds.
     let start = || {
-        Server::start(serve(directory.path()).env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "6000"))
+        Server::start(
+            site.serve()
+                .env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "6000"),
+        )
     };
     let balancer = Arc::new(Balancer::default());
     let mut servers = vec![start().await, start().await];
@@ -110,7 +112,7 @@ async fn a_rolling_restart_fails_no_request() {
         tokio::spawn(async move { balancer.send_requests(client).await })
     });
     let clients: Vec<_> = clients.collect();
-    for _ in 0..3 {
+    for _ in 0..small_or_large(1, 3) {
         let new = start().await;
         balancer.add(&new).await;
         servers.push(new);

@@ -1,10 +1,10 @@
 use std::time::Duration;
 
 use reqwest::Method;
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{assert_contains, eventually, id_of};
 
 use crate::process::succeed;
-use crate::server::{Server, id_of, status};
+use crate::server::{Server, status};
 use crate::site::Site;
 
 /// One second is promised; the rest allows for a busy machine.
@@ -12,13 +12,13 @@ const WITHIN: Duration = Duration::from_secs(4);
 
 #[tokio::test]
 async fn two_servers_on_one_sqlite_file_reject_a_revoked_key() {
-    reject_a_revoked_key(Site::new()).await;
+    reject_a_revoked_key(Site::on_sqlite().await).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn two_servers_on_postgres_reject_a_revoked_key() {
-    reject_a_revoked_key(Site::on_postgres().await.migrated().await).await;
+    reject_a_revoked_key(Site::on_postgres().await).await;
 }
 
 async fn reject_a_revoked_key(site: Site) {
@@ -30,12 +30,12 @@ async fn reject_a_revoked_key(site: Site) {
         let made: serde_json::Value = serde_json::from_str(&made).expect("JSON");
         let id = id_of(&made);
         let key = made["key"].as_str().expect("a key");
-        let list = |server: &Server| status(server.with(key, Method::GET, "/v1/keys"));
+        let list = |server: &Server| status(server.get_as(key, "/v1/keys"));
         assert_eq!([list(&first).await, list(&second).await], [200, 200]);
         if revoke_by_command {
             site.succeed(&["key", "revoke", id]).await;
         } else {
-            let revoke = first.with(key, Method::DELETE, &format!("/v1/keys/{id}"));
+            let revoke = first.request_as(key, Method::DELETE, &format!("/v1/keys/{id}"));
             assert_eq!(status(revoke).await, 204);
             assert_eq!(list(&first).await, 401, "this server knows it immediately");
         }

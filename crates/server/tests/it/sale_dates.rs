@@ -1,20 +1,21 @@
 //! Sales that end while no server is running.
 
 use serde_json::{Value, json};
+use stanchion_testkit::id_of;
 
-use crate::server::{Server, id_of, product};
+use crate::server::{Server, product};
 use crate::site::Site;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sale_ends_once_after_downtime_and_after_a_restore_on_sqlite() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     end_during_downtime(site, "sale_ends_at_us = updated_at_us + 1").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_sale_ends_once_after_downtime_and_after_a_restore_on_postgres() {
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     end_during_downtime(site, "sale_ends_at = updated_at + interval '1 microsecond'").await;
 }
 

@@ -6,10 +6,13 @@ use std::io::{Seek as _, SeekFrom, Write as _};
 use reqwest::Method;
 use serde_json::json;
 use sqlx::{Connection as _, PgConnection};
-use stanchion_testkit::{Postgres, PostgresOptions, Process, TempDir, assert_contains, eventually};
+use stanchion_testkit::{
+    Fetch as _, Postgres, PostgresOptions, Process, TempDir, assert_contains, eventually, patiently,
+};
 
 use crate::process::{Arguments as _, DEADLINE, import, stanchion, succeed};
-use crate::server::{Fetch as _, Server, product, serve};
+use crate::server::{Server, product, serve};
+use crate::site::Site;
 
 fn lines(name: &str, count: usize) -> Vec<u8> {
     let line = |number| {
@@ -38,9 +41,9 @@ async fn start(process: Process, (text, total): (&str, u32), build: Option<&str>
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_index_is_reused_after_a_kill_and_built_again_if_it_cannot_be_trusted() {
-    let directory = TempDir::new().expect("a directory");
-    let path = directory.path();
-    let index = directory.path().join("stanchion-data/search");
+    let site = Site::on_sqlite().await;
+    let path = site.path();
+    let index = site.path().join("stanchion-data/search");
     import(stanchion(path), &lines("Bocaux", 30)).await;
     let server = start(serve(path), ("bocaux", 30), Some("missing")).await;
     import(stanchion(path), &lines("Kettle", 500)).await;
@@ -81,7 +84,7 @@ async fn an_index_is_reused_after_a_kill_and_built_again_if_it_cannot_be_trusted
         .expect("an edit by hand");
     succeed(stanchion(path).args(["cache", "purge", "--all"])).await;
     let is_found = async || server.json("/v1/search?q=jug").await["total"] == 555;
-    eventually(
+    patiently(
         "the old index serves until the new one is built",
         DEADLINE,
         is_found,
@@ -99,8 +102,8 @@ async fn an_index_is_reused_after_a_kill_and_built_again_if_it_cannot_be_trusted
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stored_index_learns_of_a_category_that_was_renamed_while_its_server_was_down() {
-    let directory = TempDir::new().expect("a directory");
-    let path = directory.path();
+    let site = Site::on_sqlite().await;
+    let path = site.path();
     let other = Server::with_key(serve(path).env("STANCHION_SEARCH__ENABLED", "false")).await;
     other
         .put("/v1/categories/c7", json!({"name": "Seating"}))
@@ -121,8 +124,8 @@ async fn a_stored_index_learns_of_a_category_that_was_renamed_while_its_server_w
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stored_index_learns_of_a_rate_that_changed_while_its_server_was_down() {
-    let directory = TempDir::new().expect("a directory");
-    let path = directory.path();
+    let site = Site::on_sqlite().await;
+    let path = site.path();
     let other = Server::with_key(serve(path).env("STANCHION_SEARCH__ENABLED", "false")).await;
     let mut sofa = product("SOFA");
     sofa["regular_price"] = 1000.into();
@@ -144,9 +147,9 @@ async fn a_stored_index_learns_of_a_rate_that_changed_while_its_server_was_down(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn slow_a_damaged_item_fails_its_search_until_the_index_is_rebuilt() {
-    let directory = TempDir::new().expect("a directory");
-    let path = directory.path();
+async fn a_damaged_item_fails_its_search_until_the_index_is_rebuilt() {
+    let site = Site::on_sqlite().await;
+    let path = site.path();
     import(stanchion(path), &lines("Kettle", 3)).await;
     let server = start(serve(path), ("kettle", 3), Some("missing")).await;
     let before = server.json("/v1/search").await;
@@ -176,8 +179,8 @@ async fn slow_a_damaged_item_fails_its_search_until_the_index_is_rebuilt() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_server_without_a_usable_directory_keeps_its_index_in_memory() {
-    let directory = TempDir::new().expect("a directory");
-    let path = directory.path();
+    let site = Site::on_sqlite().await;
+    let path = site.path();
     import(stanchion(path), &lines("Sofa", 3)).await;
     let first = start(serve(path), ("sofa", 3), Some("missing")).await;
     let second = start(serve(path), ("sofa", 3), Some("missing")).await;
@@ -196,14 +199,13 @@ async fn a_server_without_a_usable_directory_keeps_its_index_in_memory() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_disabled_search_gets_501_and_the_rest_works() {
-    let directory = TempDir::new().expect("a directory");
-    import(stanchion(directory.path()), &lines("Sofa", 1)).await;
-    let server =
-        Server::start(serve(directory.path()).env("STANCHION_SEARCH__ENABLED", "false")).await;
+    let site = Site::on_sqlite().await;
+    import(stanchion(site.path()), &lines("Sofa", 1)).await;
+    let server = Server::start(site.serve().env("STANCHION_SEARCH__ENABLED", "false")).await;
     let related = server.json("/v1/products/sofa/related").await;
     assert_eq!(related, json!({"items": []}));
     for path in ["/v1/search", "/v1/search?q=a", "/v1/search?attribute=a:b"] {
-        let (status, problem) = server.anonymous(Method::GET, path).status_and_json().await;
+        let (status, problem) = server.visit(path).status_and_json().await;
         assert_eq!(
             (status, &problem["type"]),
             (501, &json!("/problems/search-disabled"))
@@ -249,10 +251,7 @@ async fn a_server_waits_for_its_index_only_while_another_server_has_one() {
     lock.execute(&mut other).await.expect("a lock");
 
     let new = Server::with_key(process(1)).await;
-    let (status, problem) = new
-        .anonymous(Method::GET, "/readyz")
-        .status_and_json()
-        .await;
+    let (status, problem) = new.visit("/readyz").status_and_json().await;
     assert_eq!(status, 503);
     assert_contains(&problem.to_string(), "the search index is being built");
     old.running.sigkill();
@@ -262,7 +261,7 @@ async fn a_server_waits_for_its_index_only_while_another_server_has_one() {
         json!({"lines": [{"sku": "MUG-1", "quantity": 1}]}),
     )
     .await;
-    let search = new.anonymous(Method::GET, "/v1/search?q=mug").fetch().await;
+    let search = new.visit("/v1/search?q=mug").fetch().await;
     assert!(search.status() == 503 && search.headers().contains_key("retry-after"));
 
     other.close().await.expect("the lock is free");
@@ -285,7 +284,7 @@ async fn shoppers_can_search_while_postgres_is_stopped() {
     assert_eq!(server.get("/v1/search?q=mug&locale=fr").await["total"], 1);
     postgres.stop().await;
     let is_marked = async || {
-        let request = server.anonymous(Method::GET, "/v1/search?q=mug&facet=category");
+        let request = server.visit("/v1/search?q=mug&facet=category");
         let response = request.header("cache-control", "no-cache").fetch().await;
         let is_stale = response.headers().contains_key("cache-status");
         assert_eq!(
@@ -338,8 +337,8 @@ async fn change_french(server: &Server, fields: serde_json::Value) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_locales_index_is_reused_after_a_restart_and_deleted_for_a_draft() {
-    let directory = TempDir::new().expect("a directory");
-    let path = directory.path();
+    let site = Site::on_sqlite().await;
+    let path = site.path();
     let other = Server::with_key(serve(path).env("STANCHION_SEARCH__ENABLED", "false")).await;
     other
         .put("/v1/locales/fr", json!({"status": "public"}))
@@ -373,9 +372,9 @@ async fn a_locales_index_is_reused_after_a_restart_and_deleted_for_a_draft() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn the_original_answers_for_a_locale_whose_build_delays_no_other() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let server = Server::with_key(serve(directory.path()).migrating(database.url())).await;
+    let site = Site::on_postgres().await;
+
+    let server = Server::with_key(site.serve()).await;
     server
         .put("/v1/locales/de", json!({"status": "public"}))
         .await;
@@ -389,7 +388,7 @@ async fn the_original_answers_for_a_locale_whose_build_delays_no_other() {
         assert_eq!(server.get(path).await["total"], 1);
     }
     // A build reads the synonyms, and a new price does not.
-    let mut other = PgConnection::connect(database.url())
+    let mut other = PgConnection::connect(site.postgres().url())
         .await
         .expect("a session");
     let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.locale_synonyms");
@@ -407,7 +406,7 @@ async fn the_original_answers_for_a_locale_whose_build_delays_no_other() {
     }
     assert_eq!(server.status("/readyz").await, 200);
     let french = server
-        .anonymous(Method::GET, "/v1/search?price_max=7&locale=fr")
+        .visit("/v1/search?price_max=7&locale=fr")
         .fetch()
         .await;
     assert_contains(

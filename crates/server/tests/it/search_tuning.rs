@@ -2,10 +2,11 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{Postgres, Process, TempDir, eventually};
+use stanchion_testkit::{Fetch as _, Process, patiently};
 
-use crate::process::{Arguments as _, DEADLINE};
-use crate::server::{Fetch as _, Server, product, serve};
+use crate::process::DEADLINE;
+use crate::server::{Server, product};
+use crate::site::Site;
 
 const MISSES: &str = "/v1/search/misses";
 const SYNONYMS: &str = "/v1/search/synonyms";
@@ -13,7 +14,7 @@ const SYNONYMS: &str = "/v1/search/synonyms";
 async fn finds(server: &Server, text: &str, total: u32) {
     server.wait_for_status("/v1/search", 200).await;
     let path = format!("/v1/search?q={text}");
-    eventually(&path, DEADLINE, async || {
+    patiently(&path, DEADLINE, async || {
         server.json(&path).await["total"] == total
     })
     .await;
@@ -102,27 +103,25 @@ async fn fix_a_missed_search(process: impl Fn() -> Process) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_missed_search_is_counted_and_fixed_on_sqlite() {
-    let directory = TempDir::new().expect("a directory");
-    fix_a_missed_search(|| serve(directory.path())).await;
+    let site = Site::on_sqlite().await;
+    fix_a_missed_search(|| site.serve()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_missed_search_is_counted_and_fixed_on_postgres() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    fix_a_missed_search(|| serve(directory.path()).migrating(database.url())).await;
+    let site = Site::on_postgres().await;
+
+    fix_a_missed_search(|| site.serve()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn damaged_synonyms_do_not_stop_the_search() {
-    let directory = TempDir::new().expect("a directory");
-    Server::start(serve(directory.path())).await.stop().await;
-    let database =
-        rusqlite::Connection::open(directory.path().join("shop.db")).expect("a database");
+    let site = Site::on_sqlite().await;
+    let database = site.connect();
     let damage = "INSERT INTO stanchion_catalog_synonyms VALUES (1, 1, 'product = thing')";
     database.execute_batch(damage).expect("an edit by hand");
-    let server = Server::with_key(serve(directory.path())).await;
+    let server = Server::with_key(site.serve()).await;
     server.logs("the stored synonyms are invalid").await;
     server.product("A").await;
     finds(&server, "product", 1).await;

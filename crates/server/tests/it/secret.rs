@@ -11,7 +11,7 @@ const CREATE: &[&str] = &["key", "create", "--name", "t", "--scopes", "ops"];
 
 #[tokio::test]
 async fn commands_notice_another_secret_on_sqlite() {
-    commands_notice_another_secret(Site::new()).await;
+    commands_notice_another_secret(Site::on_sqlite().await).await;
 }
 
 #[tokio::test]
@@ -21,7 +21,6 @@ async fn commands_notice_another_secret_on_postgres() {
 }
 
 async fn commands_notice_another_secret(site: Site) {
-    let site = site.migrated().await;
     let with = |secret: &str, arguments: &[&str]| {
         site.command(arguments)
             .env("STANCHION_AUTH__SECRET", secret.repeat(32))
@@ -54,8 +53,10 @@ async fn commands_notice_another_secret(site: Site) {
     assert_contains(&fail(with("x", &adopt[..2])).await, "--revoke-keys");
     assert_contains(&succeed(with("x", &adopt)).await, "revoked 1 keys");
     fail(with(right, CREATE)).await;
-    let mut server = Server::start(with("x", &["serve", "--listen", "127.0.0.1:0"])).await;
-    server.key = new_key(with("x", &[]), "ops").await;
+    let key = new_key(with("x", &[]), "ops").await;
+    let server = Server::start(with("x", &["serve", "--listen", "127.0.0.1:0"]))
+        .await
+        .using(&key);
     server.get("/v1/switches").await;
     let changes = server.get("/v1/audit-log?action=secret.changed").await;
     assert_eq!(changes["items"].as_array().map(Vec::len), Some(1));

@@ -1,28 +1,25 @@
-//! A running server and its client.
+//! A running server, and requests that many tests send to it.
 
 use std::ops::Deref;
 use std::path::Path;
 use std::sync::Mutex;
 
-use reqwest::{Client, Method, RequestBuilder, Response};
+use jpeg_encoder::{ColorType, Encoder};
+use reqwest::{Method, RequestBuilder, Response};
 use serde_json::{Value, json};
-use stanchion_testkit::{Process, eventually, http_client};
+use stanchion_media::demo::product_image;
+use stanchion_testkit::{Fetch as _, Process, id_of, patiently, small_or_large};
 use stanchion_web::auth::Scope;
 
 use crate::process::{Arguments as _, DEADLINE, assert_exit, new_key, stanchion};
 
-pub(crate) struct Server {
-    process: stanchion_testkit::Server,
-    /// The admin key, if the server was started with one.
-    pub(crate) key: String,
-    client: Client,
-}
+pub(crate) struct Server(stanchion_testkit::Server);
 
 impl Deref for Server {
     type Target = stanchion_testkit::Server;
 
     fn deref(&self) -> &Self::Target {
-        &self.process
+        &self.0
     }
 }
 
@@ -34,94 +31,33 @@ pub(crate) fn serve(directory: &Path) -> Process {
 impl Server {
     /// Starts `process` and waits until it has printed its address.
     pub(crate) async fn start(process: Process) -> Self {
-        Self {
-            process: stanchion_testkit::Server::start(process).await,
-            key: String::new(),
-            client: http_client(),
-        }
+        Self(stanchion_testkit::Server::start(process).await)
     }
 
-    /// Starts `process` with an admin key. Use it instead of a demo, which fills a catalog and draws its images.
+    /// Starts `process` with a new admin key. Use it instead of a demo, which fills a catalog and draws its images.
     pub(crate) async fn with_key(process: Process) -> Self {
         let command = process.without_args();
-        let mut server = Self::start(process).await;
-        server.key = new_key(command, &Scope::ALL.map(Scope::as_str).join(",")).await;
-        server
+        let server = Self::start(process).await;
+        server.using(&new_key(command, &Scope::ALL.map(Scope::as_str).join(",")).await)
     }
 
-    /// Starts a demo in `directory`.
-    pub(crate) async fn demo(directory: &Path) -> Self {
-        Self::start_demo(serve(directory).arg("--demo")).await
+    /// Starts `process` as a demo, with the admin key that it prints.
+    pub(crate) async fn demo(process: Process) -> Self {
+        let server = Self::start(process.arg("--demo")).await;
+        let key = server.demo_key().await;
+        server.using(&key)
     }
 
-    /// Starts a process that creates an admin key, and waits for the key.
-    pub(crate) async fn start_demo(process: Process) -> Self {
-        let mut server = Self::start(process).await;
-        server.key = server.demo_key().await;
-        server
-    }
-
-    /// A request without a credential.
-    pub(crate) fn anonymous(&self, method: Method, path: &str) -> RequestBuilder {
-        self.client.request(method, format!("{}{path}", self.base))
-    }
-
-    /// A request with `key`.
-    pub(crate) fn with(&self, key: &str, method: Method, path: &str) -> RequestBuilder {
-        self.anonymous(method, path).bearer_auth(key)
-    }
-
-    /// A request with the key of the server.
-    pub(crate) fn request(&self, method: Method, path: &str) -> RequestBuilder {
-        self.with(&self.key, method, path)
-    }
-
-    /// Sends a request with the key of the server, and returns the status and the body. A `body` of `null` is not sent.
-    pub(crate) async fn call(&self, method: Method, path: &str, body: &Value) -> (u16, Value) {
-        let request = self.request(method.clone(), path);
-        let request = match method {
-            Method::PATCH => request
-                .header("content-type", "application/merge-patch+json")
-                .header("if-match", "*"),
-            Method::DELETE => request.header("if-match", "*"),
-            _ => request,
-        };
-        match body {
-            Value::Null => request.status_and_json().await,
-            _ => request.json(body).status_and_json().await,
-        }
-    }
-
-    /// Like [`Server::call`], and expects success.
-    pub(crate) async fn ok(&self, method: Method, path: &str, body: Value) -> Value {
-        let (status, body) = self.call(method, path, &body).await;
-        assert!((200..300).contains(&status), "{path}: {status} {body}");
-        body
-    }
-
-    pub(crate) async fn get(&self, path: &str) -> Value {
-        let (status, body) = self.call(Method::GET, path, &Value::Null).await;
-        assert_eq!(status, 200, "{path}: {body}");
-        body
-    }
-
-    pub(crate) async fn post(&self, path: &str, body: Value) -> Value {
-        self.ok(Method::POST, path, body).await
-    }
-
-    pub(crate) async fn put(&self, path: &str, body: Value) -> Value {
-        self.ok(Method::PUT, path, body).await
-    }
-
-    pub(crate) async fn delete(&self, path: &str) {
-        let (status, body) = self.call(Method::DELETE, path, &Value::Null).await;
-        assert_eq!(status, 204, "{path}: {body}");
+    /// Sends further requests with `key`.
+    pub(crate) fn using(mut self, key: &str) -> Self {
+        key.clone_into(&mut self.0.client.key);
+        self
     }
 
     /// Repeats a GET until its body fulfills a condition, and returns that body.
     pub(crate) async fn until(&self, path: &str, condition: impl Fn(&Value) -> bool) -> Value {
         let found = Mutex::new(Value::Null);
-        eventually(path, DEADLINE, || async {
+        patiently(path, DEADLINE, || async {
             let body = self.get(path).await;
             let is_done = condition(&body);
             *found.lock().expect("a lock") = body;
@@ -170,39 +106,15 @@ impl Server {
         self.put(&path, json!({"enabled": enabled})).await;
     }
 
-    /// Waits until a GET without a credential has this status; 0 stands for no response.
-    pub(crate) async fn wait_for_status(&self, path: &str, status: u16) {
-        let has_status = async || self.status(path).await == status;
-        eventually(&format!("{status} for {path}"), DEADLINE, has_status).await;
-    }
-
     /// Waits until the metrics contain `text`.
     pub(crate) async fn wait_for_metric(&self, text: &str) {
         let is_shown = || async { self.text("/metrics").await.contains(text) };
-        eventually(text, DEADLINE, is_shown).await;
-    }
-
-    /// The status of a GET without a credential; 0 without a response.
-    pub(crate) async fn status(&self, path: &str) -> u16 {
-        status(self.anonymous(Method::GET, path)).await
-    }
-
-    /// The body of a successful GET without a credential.
-    pub(crate) async fn text(&self, path: &str) -> String {
-        let response = self.anonymous(Method::GET, path).fetch().await;
-        let status = response.status();
-        assert!(status.is_success(), "{path}: {status}");
-        response.text().await.expect("a body")
-    }
-
-    /// The JSON body of a successful GET without a credential.
-    pub(crate) async fn json(&self, path: &str) -> Value {
-        serde_json::from_str(&self.text(path).await).expect("JSON")
+        patiently(text, DEADLINE, is_shown).await;
     }
 
     /// Creates a product.
     pub(crate) async fn create(&self, key: &str, sku: &str) -> Response {
-        let request = self.with(key, Method::POST, "/v1/products");
+        let request = self.post_as(key, "/v1/products");
         request.json(&product(sku)).fetch().await
     }
 
@@ -213,46 +125,12 @@ impl Server {
     }
 }
 
-/// Shortcuts for requests that must get a response.
-pub(crate) trait Fetch: Sized {
-    async fn fetch(self) -> Response;
-
-    async fn read_text(self) -> String {
-        self.fetch().await.text().await.expect("a body")
-    }
-
-    async fn read_json(self) -> Value {
-        self.fetch().await.json().await.expect("JSON")
-    }
-
-    /// Returns the status and the body. An empty body is `null`.
-    async fn status_and_json(self) -> (u16, Value) {
-        let response = self.fetch().await;
-        let status = response.status().as_u16();
-        match response.text().await.expect("a body").as_str() {
-            "" => (status, Value::Null),
-            text => (status, serde_json::from_str(text).expect(text)),
-        }
-    }
-}
-
-impl Fetch for RequestBuilder {
-    async fn fetch(self) -> Response {
-        self.send().await.expect("a response")
-    }
-}
-
 /// The status of a response; 0 without a response.
 pub(crate) async fn status(request: RequestBuilder) -> u16 {
     request
         .send()
         .await
         .map_or(0, |response| response.status().as_u16())
-}
-
-/// Returns the field `id` of a resource.
-pub(crate) fn id_of(resource: &Value) -> &str {
-    resource["id"].as_str().expect("an id")
 }
 
 /// Returns the lines of an import of `count` products.
@@ -266,4 +144,21 @@ pub(crate) fn product(sku: &str) -> Value {
         "sku": sku, "name": format!("Product {sku}"), "categories": ["tests"], "status": "active",
         "regular_price": 1, "currency": "EUR",
     })
+}
+
+/// Returns a JPEG image with 800 pixels in each row, which gets all renditions. Its small form has few rows, so it is rendered quickly.
+pub(crate) fn photo(seed: u64) -> Vec<u8> {
+    let draw: fn(u64) -> Vec<u8> =
+        small_or_large(strip, |seed| product_image(seed).expect("an image"));
+    draw(seed)
+}
+
+/// Returns a strip in a color that depends on the seed.
+fn strip(seed: u64) -> Vec<u8> {
+    let hash = blake3::hash(&seed.to_le_bytes());
+    let pixels = hash.as_bytes()[..3].repeat(800 * 8);
+    let mut bytes = Vec::new();
+    let encoded = Encoder::new(&mut bytes, 90).encode(&pixels, 800, 8, ColorType::Rgb);
+    encoded.expect("an image");
+    bytes
 }

@@ -3,16 +3,15 @@
 use std::path::Path;
 use std::time::Duration;
 
-use reqwest::Method;
 use serde_json::json;
 use stanchion_kernel::Clock;
 use stanchion_testkit::{
-    Postgres, Process, Redis, RedisOptions, assert_contains, assert_lacks, eventually, free_port,
-    http_builder,
+    Fetch as _, Postgres, Process, Redis, RedisOptions, assert_contains, assert_lacks, eventually,
+    free_port, http_builder,
 };
 
 use crate::process::{Arguments as _, DEADLINE, fail, stanchion, succeed};
-use crate::server::{Fetch as _, Server, serve};
+use crate::server::{Server, serve};
 use crate::site::Site;
 
 fn on_redis(process: Process, redis: &Redis) -> Process {
@@ -34,7 +33,7 @@ async fn put_limit(server: &Server, name: &str, fallback: &str) {
 
 /// Checks a limit. Returns the status and whether the check was allowed.
 async fn check(server: &Server, key: &str, limit: &str, cost: u64) -> (u16, bool) {
-    let asked = server.with(key, Method::POST, "/v1/limits/check");
+    let asked = server.post_as(key, "/v1/limits/check");
     let asked = asked.json(&json!({"limit": limit, "key": "k", "cost": cost}));
     let (status, said) = asked.status_and_json().await;
     (status, said["allowed"] == true)
@@ -43,7 +42,7 @@ async fn check(server: &Server, key: &str, limit: &str, cost: u64) -> (u16, bool
 /// Returns the remaining tokens of a limit on a server; `None` if the server does not know the limit yet.
 #[cfg(feature = "gossip")]
 async fn remaining(server: &Server, key: &str, limit: &str) -> Option<u64> {
-    let asked = server.with(key, Method::POST, "/v1/limits/check");
+    let asked = server.post_as(key, "/v1/limits/check");
     let asked = asked.json(&json!({"limit": limit, "key": "k", "cost": 0}));
     let said: serde_json::Value = asked.send().await.ok()?.json().await.ok()?;
     said["remaining"].as_u64()
@@ -73,7 +72,7 @@ fn with_gossip() -> impl Fn(Process, usize) -> Process {
 
 /// Starts two servers, and checks that together they admit at most the limit.
 async fn assert_shared(configure: impl Fn(Process) -> Process) {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let (first, second) = &two_servers(site.path(), |process, _| configure(process)).await;
     put_limit(first, "shared", "deny").await;
     let key = &first.key;
@@ -117,7 +116,7 @@ async fn two_servers_on_one_file_share_a_limit() {
 #[cfg(feature = "gossip")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn servers_exchange_admitted_tokens_by_gossip() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let (first, second) = two_servers(site.path(), with_gossip()).await;
     put_limit(&first, "shared", "deny").await;
     let key = &first.key;
@@ -138,7 +137,7 @@ async fn servers_exchange_admitted_tokens_by_gossip() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
 async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let redis = Redis::start(RedisOptions::default()).await;
     let server = Server::with_key(on_redis(site.serve(), &redis)).await;
     for fallback in ["deny", "share"] {
@@ -197,7 +196,7 @@ async fn a_check_reports_the_effect_of_a_redis_failover() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_redis_without_free_memory_is_down_and_fails_the_check() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let redis = Redis::start(RedisOptions::default()).await;
     let server = Server::start(on_redis(site.serve(), &redis)).await;
     let up = |state: u8| format!("stanchion_dependency_up{{dependency=\"redis\"}} {state}\n");
@@ -214,7 +213,7 @@ async fn a_redis_without_free_memory_is_down_and_fails_the_check() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_wrong_password_for_redis_is_reported_at_the_start() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let redis = Redis::start(RedisOptions {
         password: Some("right".to_owned()),
         ..RedisOptions::default()
@@ -230,7 +229,7 @@ async fn a_wrong_password_for_redis_is_reported_at_the_start() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_durable_limit_outlasts_the_loss_of_redis() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let redis = Redis::start(RedisOptions::default()).await;
     let server = Server::with_key(on_redis(site.serve(), &redis)).await;
     let rate = json!({"tokens": 1, "period_seconds": 86_400});
@@ -246,7 +245,7 @@ async fn a_durable_limit_outlasts_the_loss_of_redis() {
 #[tokio::test]
 #[ignore = "needs Envoy"]
 async fn the_service_for_envoy_listens_on_its_configured_address() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let address = format!("127.0.0.1:{}", free_port());
     let process = site
         .serve()

@@ -35,7 +35,7 @@ pub(crate) fn bodies(received: &Received) -> Vec<Vec<u8>> {
 
 #[tokio::test]
 async fn exported_spans_continue_the_trace_of_the_client() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let (url, received) = collector().await;
     let process = site
         .serve()
@@ -67,7 +67,7 @@ async fn exported_spans_continue_the_trace_of_the_client() {
 
 #[tokio::test]
 async fn an_unreachable_collector_does_not_block_the_server() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let process = site
         .serve()
         .env("STANCHION_TELEMETRY__OTLP_EXPORT", "http://127.0.0.1:1");

@@ -5,10 +5,11 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{Fetch as _, assert_contains, eventually, id_of};
 
+use crate::demo_start::{filled_demo, start_lean};
 use crate::process::{DEADLINE, finish, new_key, stanchion};
-use crate::server::{Fetch as _, Server, id_of};
+use crate::server::Server;
 use crate::site::Site;
 
 /// Time until an expired reservation is released, long enough for a busy machine.
@@ -33,8 +34,8 @@ async fn server_with_stock(site: &Site) -> Server {
 
 #[tokio::test]
 async fn every_demo_variant_has_stock_and_the_audit_finds_an_inconsistency() {
-    let site = Site::new();
-    let server = Server::demo(site.path()).await;
+    let site = filled_demo().await;
+    let server = start_lean(site.serve()).await;
     let skus = |page: Value| -> Vec<String> {
         let items = page["items"].as_array().expect("a list").iter();
         items
@@ -85,7 +86,7 @@ async fn every_demo_variant_has_stock_and_the_audit_finds_an_inconsistency() {
 
 #[tokio::test]
 async fn an_expired_reservation_is_released_and_confirmed_only_if_its_units_are_left() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let server = server_with_stock(&site).await;
     let line = json!({"lines": [{"sku": "A", "quantity": 3}], "ttl_seconds": 1});
     let reserved = server.post("/v1/reservations", line).await;
@@ -106,7 +107,7 @@ async fn an_expired_reservation_is_released_and_confirmed_only_if_its_units_are_
 
 #[tokio::test]
 async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let server = server_with_stock(&site).await;
     let key = |scopes: &'static str| new_key(stanchion(site.path()), scopes);
     let till = key("stock:write").await;
@@ -115,7 +116,7 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
     let stranger = key("catalog:write").await;
     let line = json!({"lines": [{"sku": "A", "quantity": 1}]});
     let reserve = |key: &str| {
-        let request = server.with(key, Method::POST, "/v1/reservations");
+        let request = server.post_as(key, "/v1/reservations");
         request.header("idempotency-key", "cart-1").json(&line)
     };
     let (status, made) = reserve(&till).status_and_json().await;
@@ -127,16 +128,16 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
     assert_ne!(others["id"], made["id"], "another caller used the key");
 
     let path = format!("/v1/reservations/{}", id_of(&made));
-    let request = server.with(&reader, Method::GET, &path);
+    let request = server.get_as(&reader, &path);
     let (status, seen) = request.status_and_json().await;
     assert_eq!((status, &seen["id"]), (200, &made["id"]));
     let release = format!("{path}/release");
     for (key, expected) in [(&stranger, 403), (&reader, 403), (&other, 200)] {
-        let request = server.with(key, Method::POST, &release);
+        let request = server.post_as(key, &release);
         let (status, said) = request.status_and_json().await;
         assert_eq!(status, expected, "{said}");
     }
-    let request = server.with(&stranger, Method::GET, &path);
+    let request = server.get_as(&stranger, &path);
     let (status, _) = request.status_and_json().await;
     assert_eq!(status, 403);
     server.stop().await;
@@ -144,7 +145,6 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
 
 /// Changes the stock of a variant while another client keeps its table locked.
 async fn change_locked_stock(site: &Site, lock: impl AsyncFnOnce()) -> Server {
-    site.succeed(&["migrate"]).await;
     let serve = site
         .serve()
         .env("STANCHION_STOCK__DEADLINE_MS", "300")
@@ -165,7 +165,7 @@ async fn change_locked_stock(site: &Site, lock: impl AsyncFnOnce()) -> Server {
 
 #[tokio::test]
 async fn a_locked_sqlite_file_delays_a_change_of_stock_until_its_deadline() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let other = site.connect();
     let lock = async || other.execute_batch("BEGIN IMMEDIATE").expect("a lock");
     let server = change_locked_stock(&site, lock).await;
@@ -191,7 +191,7 @@ async fn a_locked_table_of_postgres_delays_a_change_of_stock_until_its_deadline(
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_default_threshold_passes_a_locked_row_and_reaches_it_after_a_restart() {
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     let server = server_with_stock(&site).await;
     assert_eq!(server.create(&server.key, "B").await.status(), 201);
     server.adjust("B", 5).await;

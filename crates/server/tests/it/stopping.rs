@@ -33,7 +33,7 @@ async fn send_chunk(stream: &mut TcpStream, line: &str) {
 
 #[tokio::test]
 async fn open_requests_finish_after_ctrl_c() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let server = Server::with_key(site.serve()).await;
     let mut import = unfinished_import(&server).await;
     server.running.interrupt();
@@ -55,7 +55,7 @@ async fn open_requests_finish_after_ctrl_c() {
 
 #[tokio::test]
 async fn connections_are_closed_after_the_drain_timeout() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let process = site
         .serve()
         .env("STANCHION_SERVER__DRAIN_TIMEOUT_MS", "100");
@@ -69,7 +69,7 @@ async fn connections_are_closed_after_the_drain_timeout() {
 
 #[tokio::test]
 async fn a_second_signal_stops_the_server_immediately() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let server = Server::with_key(site.serve()).await;
     let _import = unfinished_import(&server).await;
     server.running.interrupt();
@@ -80,7 +80,7 @@ async fn a_second_signal_stops_the_server_immediately() {
 
 #[tokio::test]
 async fn sighup_ends_neither_a_server_nor_a_worker() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let server = Server::start(site.serve()).await;
     let worker = site.command(&["work"]).start();
     worker.wait_for_line("Stanchion worker", DEADLINE).await;
@@ -110,7 +110,7 @@ async fn a_signal_ends_a_start_that_waits_for_the_database() {
 /// The indexing thread never gets through its queue here. During a large build it needs many seconds.
 #[tokio::test]
 async fn a_stop_does_not_wait_for_queued_documents_of_the_search_index() {
-    let site = Site::new();
+    let site = Site::on_sqlite().await;
     let server = Server::with_key(site.serve()).await;
     server.product("MUG-1").await;
     assert_eq!(server.get("/v1/search").await["total"], 1);

@@ -4,11 +4,12 @@ use std::path::Path;
 
 use reqwest::Response;
 use stanchion_testkit::{
-    Certificate, Process, TempDir, assert_contains, eventually, free_port, http_builder,
+    Certificate, Process, assert_contains, free_port, http_builder, patiently,
 };
 
 use crate::process::{DEADLINE, fail, stanchion, succeed};
 use crate::server::Server;
+use crate::site::Site;
 
 fn write(directory: &Path, certificate: &Certificate) {
     let write = |name: &str, text: &str| std::fs::write(directory.join(name), text);
@@ -39,26 +40,26 @@ async fn is_served(server: &Server, certificate: &Certificate) -> bool {
 
 #[tokio::test]
 async fn a_renewed_certificate_is_used_without_a_restart() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::on_sqlite().await;
     let [first, second, third] = std::array::from_fn(|_| Certificate::for_loopback());
-    write(directory.path(), &first);
-    let process = with_tls(directory.path(), free_port()).arg("serve");
+    write(site.path(), &first);
+    let process = with_tls(site.path(), free_port()).arg("serve");
     let server = Server::start(process).await;
     assert!(is_served(&server, &first).await && !is_served(&server, &second).await);
-    write(directory.path(), &second);
+    write(site.path(), &second);
     server.running.hang_up();
-    eventually("the certificate is replaced after SIGHUP", DEADLINE, || {
+    patiently("the certificate is replaced after SIGHUP", DEADLINE, || {
         is_served(&server, &second)
     })
     .await;
 
-    std::fs::write(directory.path().join("chain.pem"), &third.certificate).expect("written");
+    std::fs::write(site.path().join("chain.pem"), &third.certificate).expect("written");
     server.running.hang_up();
     let rejected = "cannot load the renewed certificate";
     server.logs(rejected).await;
     assert!(is_served(&server, &second).await, "the key does not match");
-    write(directory.path(), &third);
-    eventually("the changed files are noticed", DEADLINE, || {
+    write(site.path(), &third);
+    patiently("the changed files are noticed", DEADLINE, || {
         is_served(&server, &third)
     })
     .await;
@@ -70,11 +71,11 @@ async fn a_renewed_certificate_is_used_without_a_restart() {
 
 #[tokio::test]
 async fn the_health_check_uses_the_configuration() {
-    let directory = TempDir::new().expect("a directory");
-    write(directory.path(), &Certificate::for_loopback());
+    let site = Site::on_sqlite().await;
+    write(site.path(), &Certificate::for_loopback());
     let port = free_port();
-    let server = Server::start(with_tls(directory.path(), port).arg("serve")).await;
-    let health = || with_tls(directory.path(), port).arg("health");
+    let server = Server::start(with_tls(site.path(), port).arg("serve")).await;
+    let health = || with_tls(site.path(), port).arg("health");
     assert_eq!(succeed(health()).await, "ok\n");
     server.stop().await;
     let complaint = fail(health()).await;

@@ -2,32 +2,15 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{assert_contains, assert_lacks, eventually};
+use stanchion_testkit::{
+    Fetch as _, assert_contains, assert_lacks, eventually, id_of, on_both_databases,
+};
 
 use crate::process::{DEADLINE, assert_exit, import};
-use crate::server::{Fetch as _, Server, id_of, product};
+use crate::server::{Server, product};
 use crate::site::Site;
 
-/// Defines a test for each database.
-macro_rules! on_both {
-    ($($case:ident)+) => {
-        mod on_sqlite {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            async fn $case() {
-                super::$case(super::Site::new().migrated().await).await;
-            })+
-        }
-        mod on_postgres {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            #[ignore = "needs PostgreSQL"]
-            async fn $case() {
-                super::$case(super::Site::on_postgres().await.migrated().await).await;
-            })+
-        }
-    };
-}
-
-on_both! {
+on_both_databases! {
     unreadable_products_stop_no_start_list_or_sale_and_can_be_deleted
     an_unreadable_product_leaves_the_index_and_returns_after_its_repair
     only_an_edit_that_overwrites_the_unreadable_fields_repairs_a_product
@@ -246,7 +229,7 @@ async fn an_unreadable_product_leaves_the_index_and_returns_after_its_repair(sit
     }
     let archive = json!({"status": "archived"});
     server
-        .ok(Method::PATCH, &format!("/v1/products/{other}"), archive)
+        .patch(&format!("/v1/products/{other}"), archive)
         .await;
     wait_for_search(&server, 0, 1).await;
     assert_eq!(
@@ -297,11 +280,7 @@ async fn only_an_edit_that_overwrites_the_unreadable_fields_repairs_a_product(si
     }
     server.wait_for_status(path, 409).await;
     let repaired = server
-        .ok(
-            Method::PATCH,
-            "/v1/products/mug",
-            json!({"categories": null}),
-        )
+        .patch("/v1/products/mug", json!({"categories": null}))
         .await;
     assert_eq!(
         (&repaired["name"], &repaired["version"]),
@@ -348,7 +327,7 @@ async fn an_unreadable_variant_blocks_its_product_until_it_is_repaired_or_remove
         assert_rejected(&server, (method, path), body, &field).await;
     }
     server.wait_for_status(path, 409).await;
-    assert_eq!(server.ok(Method::PATCH, &bad, clear).await["version"], 2);
+    assert_eq!(server.patch(&bad, clear).await["version"], 2);
     assert_eq!(
         server.get(path).await["variants"][0]["attributes"],
         json!({})
@@ -400,7 +379,7 @@ async fn commands_name_an_unreadable_product_and_a_backup_keeps_it(site: Site) {
     let copy = if site.is_sqlite() {
         Site::new()
     } else {
-        Site::on_postgres().await
+        Site::on_empty_postgres().await
     };
     let backup = site.path().join("monday").display().to_string();
     let restored = output(&copy, &["restore", &backup], 1).await;
@@ -451,8 +430,7 @@ async fn odd_rows_of_other_tables_stop_no_start_list_or_follower(site: Site) {
     })
     .await;
 
-    let mut server = Server::start(serve()).await;
-    server.key.clone_from(&first.key);
+    let server = Server::start(serve()).await.using(&first.key);
     server.wait_for_status("/readyz", 200).await;
     for list in [
         "products",

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder};
 use serde_json::json;
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{assert_contains, small_or_large};
 
 use crate::audits::meter::status_bytes;
 use crate::incidents::PROTOBUF;
@@ -23,6 +23,11 @@ const JSON: &str = "application/json";
 const MIB: usize = 1 << 20;
 /// Default of `server.max_streams` and of `server.max_uploads`. Two API keys can use all of them.
 const STREAMS: usize = 16;
+
+/// Returns the number of uploads that a test sends at once, and the factor by which it must multiply their memory.
+fn streams() -> (usize, u64) {
+    small_or_large((STREAMS / 4, 4), (STREAMS, 1))
+}
 
 /// Returns the memory limit of the container that runs `serve`.
 fn limit() -> u64 {
@@ -44,16 +49,16 @@ struct Target {
 
 impl Target {
     async fn start() -> Self {
-        let site = Site::new();
+        let site = Site::on_sqlite().await;
         let process = site.serve().envs([
             ("STANCHION_JOBS__EMBEDDED_WORKER", "false"),
             // With huge pages, each new thread adds several MiB, which must not be multiplied.
             ("MIMALLOC_ALLOW_THP", "0"),
             ("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0"),
         ]);
-        let mut server = Server::start(process).await;
+        let server = Server::start(process).await;
         let scopes = "catalog:write,stock:write,jobs:enqueue,jobs:work,telemetry:write";
-        server.key = new_key(site.command(&[]), scopes).await;
+        let server = server.using(&new_key(site.command(&[]), scopes).await);
         let keys = [server.key.clone(), new_key(site.command(&[]), scopes).await];
         let mut target = Self {
             server,
@@ -132,11 +137,12 @@ fn tiny_objects() -> String {
 
 #[tokio::test]
 async fn csv_rows_of_empty_cells_fit() {
+    let (streams, factor) = streams();
     let target = Target::start().await;
     let file = format!("{HEADER}{}\n", ",".repeat(16_000_000));
-    let responses = target.send(STREAMS, CSV, "text/csv", file).await;
-    target.assert_fits(1);
-    assert_eq!(responses.matches("1,000,000 delimiters").count(), STREAMS);
+    let responses = target.send(streams, CSV, "text/csv", file).await;
+    target.assert_fits(factor);
+    assert_eq!(responses.matches("1,000,000 delimiters").count(), streams);
 }
 
 /// The next tests rely on this, and send a single file.
@@ -217,13 +223,14 @@ async fn ndjson_lines_of_tiny_objects_fit() {
 
 #[tokio::test]
 async fn stock_counts_with_long_errors_fit() {
+    let (streams, factor) = streams();
     let target = Target::start().await;
     let lines = format!("{{\"{}\":1}}\n", "a".repeat(MIB - 10)).repeat(2);
     let responses = target
-        .send(STREAMS, "/v1/stock-counts", NDJSON, lines)
+        .send(streams, "/v1/stock-counts", NDJSON, lines)
         .await;
-    target.assert_fits(1);
-    assert_eq!(responses.matches("200 OK").count(), STREAMS, "{responses}");
+    target.assert_fits(factor);
+    assert_eq!(responses.matches("200 OK").count(), streams, "{responses}");
 }
 
 #[tokio::test]
@@ -244,15 +251,17 @@ async fn json_bodies_of_tiny_objects_fit() {
 
 #[tokio::test]
 async fn bulk_jobs_of_tiny_items_fit() {
+    let (streams, factor) = streams();
     let target = Target::start().await;
     let jobs = format!("{{\"jobs\":[{}0]}}", "0,".repeat(MIB / 2 - 10));
-    let responses = target.send(STREAMS, "/v1/jobs/bulk", JSON, jobs).await;
-    target.assert_fits(1);
+    let responses = target.send(streams, "/v1/jobs/bulk", JSON, jobs).await;
+    target.assert_fits(factor);
     assert_contains(&responses, "must have 1 to");
 }
 
 #[tokio::test]
 async fn the_largest_images_fit() {
+    let (streams, factor) = streams();
     let target = Target::start().await;
     let product = json!({"sku": "A", "name": "A", "categories": ["a"], "regular_price": 1, "currency": "EUR"});
     let product = target.server.post("/v1/products", product).await;
@@ -263,8 +272,8 @@ async fn the_largest_images_fit() {
         .encode(&[0; 64], 8, 8, jpeg_encoder::ColorType::Luma)
         .unwrap();
     image.resize(stanchion_media::ImageLimits::default().bytes as usize, 0);
-    let responses = target.send(STREAMS, &path, "image/jpeg", image).await;
-    target.assert_fits(1);
+    let responses = target.send(streams, &path, "image/jpeg", image).await;
+    target.assert_fits(factor);
     assert_contains(&responses, "202 Accepted");
 }
 

@@ -6,8 +6,9 @@ use futures_util::future::join_all;
 use reqwest::Method;
 use stanchion_testkit::eventually;
 
-use crate::process::{DEADLINE, directory_with_database, new_key, stanchion};
-use crate::server::{Server, serve, status};
+use crate::process::{DEADLINE, new_key, stanchion};
+use crate::server::{Server, status};
+use crate::site::Site;
 
 const CLIENTS: usize = 8;
 /// Number of acknowledged views before the kill.
@@ -15,9 +16,9 @@ const VIEWS: i64 = 300;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acknowledged_views_survive_a_kill() {
-    let directory = directory_with_database().await;
-    let key = new_key(stanchion(directory.path()), "catalog:write").await;
-    let server = Server::start(serve(directory.path())).await;
+    let site = Site::on_sqlite().await;
+    let key = new_key(stanchion(site.path()), "catalog:write").await;
+    let server = Server::start(site.serve()).await;
     let created = server.create(&key, "LAMP").await;
     let location = created.headers()["location"].to_str();
     let path = format!("{}/views", location.expect("a path"));
@@ -41,7 +42,7 @@ async fn acknowledged_views_survive_a_kill() {
     };
     tokio::join!(join_all((0..CLIENTS).map(|_| view())), kill);
 
-    let database = rusqlite::Connection::open(directory.path().join("shop.db")).expect("the file");
+    let database = rusqlite::Connection::open(site.path().join("shop.db")).expect("the file");
     let stored = "SELECT sum(count) FROM stanchion_catalog_views";
     let stored: i64 = database
         .query_row(stored, [], |row| row.get(0))

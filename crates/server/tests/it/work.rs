@@ -61,7 +61,7 @@ async fn two_workers(directory: &Path) -> (Running, Vec<u32>) {
 
 #[tokio::test]
 async fn a_worker_has_metrics_and_stops_gracefully() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let worker = work(site.path()).start();
     let line = worker.wait_for_line("metrics    http", DEADLINE).await;
     eventually("the worker has metrics", DEADLINE, || async {
@@ -76,7 +76,7 @@ async fn a_worker_has_metrics_and_stops_gracefully() {
 
 #[tokio::test]
 async fn a_supervisor_replaces_a_crashed_worker_and_stops_all_workers_at_its_end() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let (supervisor, pids) = two_workers(site.path()).await;
     succeed(Process::new("kill").args(["-9", &pids[0].to_string()])).await;
     supervisor.wait_for_line("a worker died", DEADLINE).await;
@@ -100,7 +100,7 @@ async fn a_supervisor_replaces_a_crashed_worker_and_stops_all_workers_at_its_end
 
 #[tokio::test]
 async fn workers_end_when_their_supervisor_is_killed() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let (supervisor, pids) = two_workers(site.path()).await;
     assert!(pids.iter().all(|pid| is_running(*pid)));
     supervisor.sigkill();
@@ -112,7 +112,7 @@ async fn workers_end_when_their_supervisor_is_killed() {
 
 #[tokio::test]
 async fn workers_read_the_configuration_of_their_supervisor() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let file = site.path().join("stanchion.toml");
     std::fs::write(&file, "[telemetry]\nlog = \"json\"\n").expect("written");
     let process = work(site.path()).args(["--min", "1", "--max", "1"]);
@@ -146,7 +146,7 @@ async fn contradictory_arguments_are_rejected() {
 #[cfg(target_os = "linux")]
 #[tokio::test]
 async fn the_health_check_follows_the_command_line_of_a_process() {
-    let site = Site::new().migrated().await;
+    let site = Site::on_sqlite().await;
     let health = |running: &Running| site.command(&["health", "--pid", &running.pid().to_string()]);
     for (command, option) in [("serve", "--listen"), ("work", "--metrics-listen")] {
         let address = format!("127.0.0.1:{}", stanchion_testkit::free_port());

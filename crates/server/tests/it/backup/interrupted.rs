@@ -13,32 +13,12 @@ use stanchion_store::feed::{Change, Kind, append};
 use stanchion_store::objects::{ObjectKey, Objects};
 use stanchion_store::postgres::query;
 use stanchion_store::{Backend, MIGRATIONS, Migration, Migrations, Store, StoreConfig, StoreError};
-use stanchion_testkit::{Postgres, SqliteFile, TempDir, assert_matches};
+use stanchion_testkit::{
+    DatabaseKind, Fixture, Postgres, TempDir, TestDatabase, assert_matches, on_both_databases,
+};
 use tokio::sync::Notify;
 
-/// Defines a test for each database. An attribute of a case applies to its test on SQLite.
-macro_rules! on_both {
-    ($($(#[$mark:meta])? $case:ident)+) => {
-        mod on_sqlite {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            $(#[$mark])?
-            async fn $case() {
-                let file = super::SqliteFile::temporary();
-                super::$case(super::Shop::new(&file.url()).await).await;
-            })+
-        }
-        mod on_postgres {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            #[ignore = "needs PostgreSQL"]
-            async fn $case() {
-                let database = super::Postgres::shared().await.empty_database().await;
-                super::$case(super::Shop::new(database.url()).await).await;
-            })+
-        }
-    };
-}
-
-on_both! {
+on_both_databases! {
     an_interrupted_backup_leaves_nothing_and_can_be_repeated
     unreadable_objects_are_reported_and_the_others_are_copied
     the_next_release_restores_its_data_from_a_backup_of_this_one
@@ -67,16 +47,18 @@ const SCHEMA: Schema = Schema {
 
 const OBJECTS: u64 = 20;
 
-struct Shop {
+/// A database and its object store, to be backed up.
+struct Source {
     directory: TempDir,
     store: Store,
     objects: Objects,
+    _database: TestDatabase,
 }
 
-impl Shop {
-    /// Fills a database and its object store.
-    async fn new(url: &str) -> Self {
-        let store = use_database(url).await.unwrap();
+impl Fixture for Source {
+    async fn on(kind: DatabaseKind) -> Self {
+        let database = TestDatabase::on(kind).await;
+        let store = use_database(&database.url()).await.unwrap();
         let directory = TempDir::new().unwrap();
         let objects = format!("file:{}", directory.path().join("media").display());
         let objects = Objects::open(&store, &objects, &[]).unwrap();
@@ -94,9 +76,12 @@ impl Shop {
             directory,
             store,
             objects,
+            _database: database,
         }
     }
+}
 
+impl Source {
     fn path(&self, name: &str) -> PathBuf {
         self.directory.path().join(name)
     }
@@ -104,9 +89,9 @@ impl Shop {
     async fn back_up(&self, name: &str, interrupt: bool) -> Option<Manifest> {
         let path = self.path(name);
         let new = NewArchive::open(path.to_str().unwrap(), &[], self.directory.path()).unwrap();
-        let source = (&self.store, &self.objects);
+        let data = (&self.store, &self.objects);
         until(interrupt, async |on_event| {
-            new.create(source, &SCHEMA, on_event).await
+            new.create(data, &SCHEMA, on_event).await
         })
         .await
     }
@@ -147,14 +132,14 @@ async fn until(
     }
 }
 
-async fn an_interrupted_backup_leaves_nothing_and_can_be_repeated(shop: Shop) {
-    assert!(shop.back_up("monday", true).await.is_none());
-    assert!(!shop.path("monday").exists());
-    let manifest = shop.back_up("monday", false).await.unwrap();
+async fn an_interrupted_backup_leaves_nothing_and_can_be_repeated(source: Source) {
+    assert!(source.back_up("monday", true).await.is_none());
+    assert!(!source.path("monday").exists());
+    let manifest = source.back_up("monday", false).await.unwrap();
     assert_eq!(manifest.counts.objects, OBJECTS);
-    let directory = shop.path("monday").metadata().unwrap();
+    let directory = source.path("monday").metadata().unwrap();
     assert_eq!(directory.mode() & 0o777, 0o700);
-    let again = NewArchive::open(shop.path("monday").to_str().unwrap(), &[], Path::new("."));
+    let again = NewArchive::open(source.path("monday").to_str().unwrap(), &[], Path::new("."));
     assert!(matches!(again, Err(ArchiveError::NotEmpty(_))));
 }
 
@@ -168,17 +153,17 @@ async fn use_database(url: &str) -> Result<Store, StoreError> {
     Ok(store)
 }
 
-async fn an_interrupted_restore_to_sqlite_or_postgres_can_be_repeated(shop: Shop) {
-    shop.back_up("monday", false).await.unwrap();
+async fn an_interrupted_restore_to_sqlite_or_postgres_can_be_repeated(source: Source) {
+    source.back_up("monday", false).await.unwrap();
     let postgres = Postgres::shared().await.empty_database().await;
-    let sqlite = format!("sqlite:{}", shop.path("restored.db").display());
+    let sqlite = format!("sqlite:{}", source.path("restored.db").display());
     for url in [sqlite.as_str(), postgres.url()] {
-        assert!(shop.restore("monday", url, true).await.is_none());
+        assert!(source.restore("monday", url, true).await.is_none());
         let used = use_database(url).await;
         assert_matches!(used, Err(StoreError::IncompleteRestore(_)));
-        shop.restore("monday", url, false).await.unwrap();
+        source.restore("monday", url, false).await.unwrap();
         use_database(url).await.unwrap();
-        let refused = shop.target(url).await;
+        let refused = source.target(url).await;
         assert!(matches!(refused, Err(ArchiveError::TargetInUse(_))));
     }
 }
@@ -189,26 +174,26 @@ fn make_unreadable(path: &Path) {
     std::os::unix::fs::symlink(path, path).unwrap();
 }
 
-async fn unreadable_objects_are_reported_and_the_others_are_copied(shop: Shop) {
-    let directory = shop.directory.path();
-    let source = (&shop.store, &shop.objects);
-    let new = |name: &str| NewArchive::open(shop.path(name).to_str().unwrap(), &[], directory);
+async fn unreadable_objects_are_reported_and_the_others_are_copied(source: Source) {
+    let directory = source.directory.path();
+    let data = (&source.store, &source.objects);
+    let new = |name: &str| NewArchive::open(source.path(name).to_str().unwrap(), &[], directory);
     let mut missing = Vec::new();
     let mut on_event = |event| missing.extend(missing_key(event));
 
-    make_unreadable(&shop.path("media/o-7"));
+    make_unreadable(&source.path("media/o-7"));
     let created = new("monday").unwrap();
-    let created = created.create(source, &SCHEMA, &mut on_event).await;
+    let created = created.create(data, &SCHEMA, &mut on_event).await;
     assert_eq!(created.unwrap().counts.objects, OBJECTS - 1);
-    make_unreadable(&shop.path("monday/objects/o-8"));
-    let backup = Archive::open(shop.path("monday").to_str().unwrap(), &[]).unwrap();
+    make_unreadable(&source.path("monday/objects/o-8"));
+    let backup = Archive::open(source.path("monday").to_str().unwrap(), &[]).unwrap();
     let checked = backup.restore(None, &SCHEMA, directory, |_| Ok(()), &mut on_event);
     checked.await.unwrap();
 
-    std::fs::remove_dir_all(shop.path("media")).unwrap();
-    std::os::unix::fs::symlink("media", shop.path("media")).unwrap();
+    std::fs::remove_dir_all(source.path("media")).unwrap();
+    std::os::unix::fs::symlink("media", source.path("media")).unwrap();
     let failed = new("tuesday").unwrap();
-    let failed = failed.create(source, &SCHEMA, &mut on_event).await;
+    let failed = failed.create(data, &SCHEMA, &mut on_event).await;
     // Without the whole object store, the backup fails.
     assert_matches!(failed, Err(ArchiveError::Unreadable { .. }));
     assert_eq!(missing, ["o-7", "o-7", "o-8"]);
@@ -229,9 +214,9 @@ const NEXT: Migrations = Migrations {
     }],
 };
 
-async fn the_next_release_restores_its_data_from_a_backup_of_this_one(shop: Shop) {
-    shop.store.migrate(&[NEXT]).await.unwrap();
-    match shop.store.backend() {
+async fn the_next_release_restores_its_data_from_a_backup_of_this_one(source: Source) {
+    source.store.migrate(&[NEXT]).await.unwrap();
+    match source.store.backend() {
         Backend::Sqlite(sqlite) => {
             let insert =
                 "INSERT INTO stanchion_next_notes VALUES (zeroblob(16), 1000000, 1, '[7]')";
@@ -243,7 +228,7 @@ async fn the_next_release_restores_its_data_from_a_backup_of_this_one(shop: Shop
             query(insert).execute(postgres.pool()).await.unwrap();
         }
     }
-    shop.back_up("monday", false).await.unwrap();
+    source.back_up("monday", false).await.unwrap();
     let next = Schema {
         migrations: &[MIGRATIONS, NEXT],
         ..SCHEMA
@@ -254,8 +239,8 @@ async fn the_next_release_restores_its_data_from_a_backup_of_this_one(shop: Shop
         assert_eq!(row, Ok(([0_u8; 16], 1_000_000, true, "[7]".to_owned())));
         Ok(())
     };
-    let backup = Archive::open(shop.path("monday").to_str().unwrap(), &[]).unwrap();
-    let directory = shop.directory.path();
+    let backup = Archive::open(source.path("monday").to_str().unwrap(), &[]).unwrap();
+    let directory = source.directory.path();
     let mut ignore = drop;
     let checked = backup.restore(None, &next, directory, read, &mut ignore);
     checked.await.unwrap();
@@ -268,7 +253,7 @@ fn missing_key(event: Event) -> Option<String> {
     }
 }
 
-async fn durable_consumers_learn_of_a_restore_to_sqlite_or_postgres(shop: Shop) {
+async fn durable_consumers_learn_of_a_restore_to_sqlite_or_postgres(source: Source) {
     let change = Change {
         topic: "thing".into(),
         key: "key".to_owned(),
@@ -276,18 +261,18 @@ async fn durable_consumers_learn_of_a_restore_to_sqlite_or_postgres(shop: Shop) 
         kind: Kind::Updated,
         state: None,
     };
-    let mut tx = shop.store.begin().await.unwrap();
+    let mut tx = source.store.begin().await.unwrap();
     append(&mut tx, vec![change]).await.unwrap();
     tx.commit().await.unwrap();
-    let position = shop.store.newest_change().await.unwrap();
-    assert!(shop.store.changes(&position, 1).await.unwrap().is_some());
-    shop.back_up("monday", false).await.unwrap();
+    let position = source.store.newest_change().await.unwrap();
+    assert!(source.store.changes(&position, 1).await.unwrap().is_some());
+    source.back_up("monday", false).await.unwrap();
     let postgres = Postgres::shared().await.empty_database().await;
-    let sqlite = format!("sqlite:{}", shop.path("restored.db").display());
+    let sqlite = format!("sqlite:{}", source.path("restored.db").display());
     for url in [sqlite.as_str(), postgres.url()] {
-        shop.restore("monday", url, false).await.unwrap();
+        source.restore("monday", url, false).await.unwrap();
         let restored = use_database(url).await.unwrap();
-        assert_ne!(restored.incarnation(), shop.store.incarnation());
+        assert_ne!(restored.incarnation(), source.store.incarnation());
         assert!(restored.changes(&position, 1).await.unwrap().is_none());
     }
 }

@@ -2,12 +2,11 @@
 
 use std::os::unix::fs::symlink;
 
-use reqwest::Method;
 use rusqlite::Connection;
 use serde_json::{Value, json};
 use stanchion::modules::MIGRATIONS;
 use stanchion_kernel::Timestamp;
-use stanchion_testkit::{assert_contains, assert_lacks};
+use stanchion_testkit::{assert_contains, assert_lacks, id_of};
 
 use super::{SHOP, filled, find, process, rows, serve};
 use crate::process::{fail, finish, new_key, succeed};
@@ -35,7 +34,7 @@ async fn a_backup_accepts_other_schemas_and_is_recorded_on_sqlite() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_backup_accepts_other_schemas_and_is_recorded_on_postgres() {
-    a_backup_accepts_other_schemas_and_is_recorded(Site::on_postgres().await).await;
+    a_backup_accepts_other_schemas_and_is_recorded(Site::on_empty_postgres().await).await;
 }
 
 async fn a_backup_accepts_other_schemas_and_is_recorded(site: Site) {
@@ -44,7 +43,7 @@ async fn a_backup_accepts_other_schemas_and_is_recorded(site: Site) {
         assert_eq!(set.sqlite.len(), set.postgres.len(), "{}", set.component);
     }
     site.fail(&["backup", "none"]).await;
-    let site = site.migrated().await;
+    site.succeed(&["migrate"]).await;
     new_key(site.command(&[]), "ops").await;
     execute(&site, include_str!("other_release.sql")).await;
     std::fs::create_dir_all(site.path().join("volume/lost+found")).expect("a volume");
@@ -83,7 +82,7 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
     execute(&site, "UPDATE stanchion_catalog.runs SET phase = 'later'").await;
     let cart = json!({"lines": [{"sku": "TENT", "quantity": 1}]});
     let cart = server.post("/v1/reservations", cart).await;
-    let confirm = format!("/v1/reservations/{}/confirm", crate::server::id_of(&cart));
+    let confirm = format!("/v1/reservations/{}/confirm", id_of(&cart));
     server.post(&confirm, json!({})).await;
     for (name, switch) in [("calm", "search"), ("calmer", "renditions")] {
         let body =
@@ -113,7 +112,7 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
     assert_contains(&succeed(command(&["people", "list"])).await, "invited");
     let key = new_key(command(&[]), super::SCOPES).await;
     let restored = serve(site.path(), NEW, &key).await;
-    let with_old_key = restored.with(&server.key, Method::GET, "/v1/switches");
+    let with_old_key = restored.get_as(&server.key, "/v1/switches");
     assert_eq!(status(with_old_key).await, 401);
     let is_released = |stock: &Value| stock["held"] == 0 && stock["confirmed"] == 1;
     restored.until("/v1/stock/TENT", is_released).await;

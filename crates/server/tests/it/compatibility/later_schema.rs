@@ -4,7 +4,7 @@ use serde_json::Value;
 use stanchion_testkit::in_repository;
 
 use super::script::{split_word, steps};
-use super::shop::{Shop, current_scripts, read_text, serve, stop};
+use super::shop::{SampleShop, current_scripts, read_text, serve, stop};
 use crate::site::Site;
 
 #[tokio::test]
@@ -15,11 +15,11 @@ async fn every_route_survives_new_columns_on_sqlite() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn every_route_survives_new_columns_on_postgres() {
-    survive_new_columns(Site::on_postgres().await).await;
+    survive_new_columns(Site::on_empty_postgres().await).await;
 }
 
 async fn survive_new_columns(site: Site) {
-    let shop = Shop::current(site).await;
+    let shop = SampleShop::current(site).await;
     let api_key = shop.install().await;
     // With few connections, the second round uses the statements that the first one has prepared.
     let command = shop

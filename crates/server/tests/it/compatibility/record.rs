@@ -7,7 +7,7 @@ use std::path::Path;
 use stanchion_testkit::{TempDir, in_repository};
 
 use super::release::{RecordedShop, Release, THIS_VERSION};
-use super::shop::{Shop, copy, current_scripts, serve};
+use super::shop::{SampleShop, copy, current_scripts, serve};
 use crate::process::succeed;
 use crate::site::Site;
 
@@ -19,7 +19,7 @@ async fn the_sample_shop_has_rows_in_every_table() {
     let directory = temporary.path();
     let (sqlite, postgres) = tokio::join!(
         record(Site::new(), directory),
-        record(Site::on_postgres().await, directory)
+        record(Site::on_empty_postgres().await, directory)
     );
     if let Ok(commit) = std::env::var("STANCHION_FREEZE") {
         let release = Release {
@@ -36,7 +36,7 @@ async fn the_sample_shop_has_rows_in_every_table() {
 
 /// Fills a shop, and writes its database, its images and a backup to a subdirectory.
 async fn record(site: Site, directory: &Path) -> RecordedShop {
-    let shop = Shop::current(site).await;
+    let shop = SampleShop::current(site).await;
     let directory = directory.join(shop.database());
     fs::create_dir(&directory).expect("a directory");
     let api_key = shop.install().await;
@@ -71,7 +71,7 @@ async fn record(site: Site, directory: &Path) -> RecordedShop {
     }
 }
 
-async fn empty_tables(shop: &Shop) -> Vec<String> {
+async fn empty_tables(shop: &SampleShop) -> Vec<String> {
     let tables = shop.tables().await;
     let queries: Vec<_> = tables
         .iter()

@@ -10,15 +10,15 @@ use std::path::{Path, PathBuf};
 use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{eventually, http_client, in_repository};
+use stanchion_testkit::{Fetch as _, eventually, http_client, id_of, in_repository};
 use tokio::sync::{RwLock, RwLockReadGuard};
 
 use self::new_features::NewFeatures;
 use super::release::Release;
 use super::script::Variables;
-use super::shop::{Shop, THIS_BUILD, serve, stop};
+use super::shop::{SampleShop, THIS_BUILD, serve, stop};
 use crate::process::{DEADLINE, succeed};
-use crate::server::{Fetch as _, Server, id_of};
+use crate::server::Server;
 use crate::site::Site;
 
 const CUSTOMERS: usize = 4;
@@ -31,7 +31,7 @@ const BAGS: usize = 1_000_000;
 #[ignore = "needs PostgreSQL and git"]
 async fn slow_an_upgrade_and_a_rollback_fail_no_request_and_lose_no_write() {
     let [old, new] = binaries();
-    let fleet = Fleet::start(Site::on_postgres().await, &old, 2).await;
+    let fleet = Fleet::start(Site::on_empty_postgres().await, &old, 2).await;
     let rollout = async {
         fleet.hand_over(1, 0, 0).await;
         eprintln!(
@@ -103,7 +103,7 @@ struct Order {
 
 /// Servers behind a load balancer. Each request holds a read lock, so the write lock drains a server.
 struct Fleet {
-    shop: Shop,
+    shop: SampleShop,
     servers: Vec<RwLock<Server>>,
     requests: Cell<usize>,
     retries: Cell<usize>,
@@ -112,7 +112,7 @@ struct Fleet {
 
 impl Fleet {
     async fn start(site: Site, binary: &Path, size: usize) -> Self {
-        let shop = Shop::new(site, binary, Release::previous().path("")).await;
+        let shop = SampleShop::new(site, binary, Release::previous().path("")).await;
         let api_key = shop.install().await;
         let mut servers = Vec::new();
         for index in 0..size {
@@ -310,7 +310,7 @@ impl Fleet {
 }
 
 /// Starts a server with the search index that its predecessor has left.
-async fn start_server(shop: &Shop, index: usize, binary: &Path, api_key: &str) -> Server {
+async fn start_server(shop: &SampleShop, index: usize, binary: &Path, api_key: &str) -> Server {
     let command = shop
         .command_of(binary)
         .env("STANCHION_SEARCH__DIRECTORY", format!("search-{index}"));

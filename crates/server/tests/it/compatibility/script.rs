@@ -6,11 +6,11 @@ use std::sync::Mutex;
 
 use reqwest::{Client, RequestBuilder};
 use serde_json::{Value, json};
-use stanchion_testkit::{eventually, http_client};
+use stanchion_testkit::{Fetch as _, http_client, patiently};
 
-use super::shop::{Shop, read_text};
+use super::shop::{SampleShop, read_text};
 use crate::process::{DEADLINE, succeed};
-use crate::server::{Fetch as _, Server};
+use crate::server::Server;
 
 /// Values for the placeholders of a script, by name.
 pub(super) type Variables = BTreeMap<String, String>;
@@ -31,7 +31,12 @@ pub(super) fn steps(script: &str) -> Vec<String> {
 }
 
 /// Runs a script, and adds the values that it captures to `variables`.
-pub(super) async fn run(script: &Path, shop: &Shop, server: &Server, variables: &mut Variables) {
+pub(super) async fn run(
+    script: &Path,
+    shop: &SampleShop,
+    server: &Server,
+    variables: &mut Variables,
+) {
     let client = http_client();
     for mut step in steps(&read_text(script)) {
         step = step.replace("<receiver>", &shop.receiver);
@@ -129,7 +134,7 @@ impl Exchange {
 
     async fn repeat(&self, step: &str) -> Variables {
         let last: Mutex<Result<Variables, String>> = Mutex::new(Err(String::new()));
-        eventually(step, DEADLINE, || async {
+        patiently(step, DEADLINE, || async {
             let outcome = self.send().await;
             let mut last = last.lock().expect("a lock");
             if let Err(response) = &outcome

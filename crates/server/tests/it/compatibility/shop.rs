@@ -15,7 +15,7 @@ use crate::site::Site;
 
 pub(super) const THIS_BUILD: &str = env!("CARGO_BIN_EXE_stanchion");
 
-pub(super) struct Shop {
+pub(super) struct SampleShop {
     pub(super) site: Site,
     /// The binary that runs commands.
     binary: PathBuf,
@@ -25,7 +25,7 @@ pub(super) struct Shop {
     pub(super) receiver: String,
 }
 
-impl Shop {
+impl SampleShop {
     pub(super) async fn new(site: Site, binary: &Path, scripts: PathBuf) -> Self {
         Self {
             site,
@@ -129,8 +129,7 @@ pub(super) fn current_scripts() -> PathBuf {
 
 /// Starts a server, and waits until it is ready.
 pub(super) async fn serve(command: Process, api_key: &str) -> Server {
-    let mut server = Server::start(command.serving()).await;
-    api_key.clone_into(&mut server.key);
+    let server = Server::start(command.serving()).await.using(api_key);
     server.wait_for_status("/readyz", 200).await;
     server
 }

@@ -3,15 +3,16 @@
 use std::path::Path;
 
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
+use stanchion_testkit::small_or_large;
 
 use super::release::{RecordedShop, Release, THIS_VERSION};
-use super::shop::{Shop, THIS_BUILD, copy, read_text, serve, stop};
+use super::shop::{SampleShop, THIS_BUILD, copy, read_text, serve, stop};
 use crate::process::succeed;
 use crate::site::Site;
 
 #[tokio::test]
 async fn released_migrations_never_change_on_sqlite() {
-    check_migrations(Site::new()).await;
+    check_migrations(Site::on_sqlite().await).await;
 }
 
 #[tokio::test]
@@ -21,7 +22,7 @@ async fn released_migrations_never_change_on_postgres() {
 }
 
 async fn check_migrations(site: Site) {
-    let shop = Shop::current(site.migrated().await).await;
+    let shop = SampleShop::current(site).await;
     let current = shop.migrations().await;
     for release in Release::all() {
         let released = &release.shops[shop.database()].migrations;
@@ -40,9 +41,15 @@ async fn check_migrations(site: Site) {
     }
 }
 
+/// Returns all releases, or in the small form the latest one, whose shop uses the most features.
+fn releases() -> Vec<Release> {
+    let mut releases = Release::all();
+    releases.split_off(small_or_large(releases.len() - 1, 0))
+}
+
 #[tokio::test]
 async fn the_sqlite_database_of_every_release_is_upgraded() {
-    for release in Release::all() {
+    for release in releases() {
         let shop = open(Site::new(), &release).await;
         copy(&release.path("sqlite"), shop.site.path());
         // The waiting events are long past their retention, unlike those of a shop that ran until its upgrade.
@@ -55,8 +62,8 @@ async fn the_sqlite_database_of_every_release_is_upgraded() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_postgres_database_of_every_release_is_upgraded() {
-    for release in Release::all() {
-        let shop = open(Site::on_postgres().await, &release).await;
+    for release in releases() {
+        let shop = open(Site::on_empty_postgres().await, &release).await;
         copy(&release.path("postgres"), shop.site.path());
         // The dump is too long for an argument of psql.
         let dump = read_text(&release.path("postgres/dump.sql"));
@@ -73,7 +80,7 @@ async fn the_postgres_database_of_every_release_is_upgraded() {
 
 #[tokio::test]
 async fn a_backup_of_every_release_is_restored_to_sqlite() {
-    for release in Release::all() {
+    for release in releases() {
         restore(Site::new(), &release, "postgres").await;
     }
 }
@@ -81,8 +88,8 @@ async fn a_backup_of_every_release_is_restored_to_sqlite() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_backup_of_every_release_is_restored_to_postgres() {
-    for release in Release::all() {
-        restore(Site::on_postgres().await, &release, "sqlite").await;
+    for release in releases() {
+        restore(Site::on_empty_postgres().await, &release, "sqlite").await;
     }
 }
 
@@ -95,9 +102,9 @@ async fn restore(site: Site, release: &Release, source: &str) {
 }
 
 /// Returns a shop with the binary of this commit, but the configuration and the requests of the release.
-async fn open(site: Site, release: &Release) -> Shop {
+async fn open(site: Site, release: &Release) -> SampleShop {
     eprintln!("release {}", release.version);
-    Shop::new(site, Path::new(THIS_BUILD), release.path("")).await
+    SampleShop::new(site, Path::new(THIS_BUILD), release.path("")).await
 }
 
 /// The state of the change feed, which decides whether a webhook gets its waiting events or `feed.gap`.
@@ -107,7 +114,7 @@ enum Feed {
     Restarted,
 }
 
-async fn finish(shop: &Shop, recorded: &RecordedShop, feed: Feed) {
+async fn finish(shop: &SampleShop, recorded: &RecordedShop, feed: Feed) {
     let mut variables = recorded.variables.clone();
     if feed == Feed::Restarted {
         variables.insert(

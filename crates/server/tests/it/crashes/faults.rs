@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use stanchion_kernel::Entropy;
-use stanchion_testkit::{Direction, Postgres, Process, Proxy, eventually, hold};
+use stanchion_testkit::{Direction, Postgres, Process, Proxy, eventually, hold, small_or_large};
 
-use super::shop::Shop;
+use super::pair::ServerPair;
 use crate::process::DEADLINE;
 
 /// A fault. The number is the index of a server.
@@ -66,8 +66,10 @@ impl FaultPlan {
         };
         eprintln!("STANCHION_CRASH_SEED={seed}");
         let dice = Entropy::seeded(seed);
-        let mut kills = KILLS;
-        let mut losses = LOSSES;
+        // The small form has both kinds of kills, a cut, and a loss of responses.
+        let chosen = small_or_large(1..3, 0..KILLS.len());
+        let mut kills = KILLS[chosen.clone()].to_vec();
+        let mut losses = LOSSES[chosen].to_vec();
         shuffle(&mut kills, &dice);
         shuffle(&mut losses, &dice);
         let in_turn = losses.into_iter().zip(kills).flat_map(<[_; 2]>::from);
@@ -90,7 +92,7 @@ impl FaultPlan {
         targets.wait_for_traffic(planned.bytes).await;
         eprintln!("{planned:?}");
         match planned.fault {
-            Fault::ServerDies(server) => targets.shop.crash(server, (targets.serve)(server)).await,
+            Fault::ServerDies(server) => targets.pair.crash(server, (targets.serve)(server)).await,
             Fault::PostgresDies => {
                 targets.postgres.sigkill().await;
                 targets.postgres.start_again().await;
@@ -134,7 +136,7 @@ fn shuffle(faults: &mut [Fault], dice: &Entropy) {
 
 /// Targets of the faults. Each server has its own proxy to PostgreSQL.
 pub(super) struct Targets<'a, F> {
-    pub(super) shop: &'a Shop,
+    pub(super) pair: &'a ServerPair,
     pub(super) postgres: &'a Postgres,
     pub(super) proxies: &'a [Proxy; 2],
     /// The command that starts a server.

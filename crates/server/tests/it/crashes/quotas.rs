@@ -3,16 +3,13 @@
 use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{eventually, time_zone_at_noon, within};
+use stanchion_testkit::{eventually, small_or_large, time_zone_at_noon, within};
 use tokio::sync::watch;
 
 use crate::process::DEADLINE;
 use crate::server::Server;
 use crate::site::Site;
 
-const ROUNDS: u64 = 4;
-/// Tokens by which the quota grows in each round. A server is killed when half of them are gone.
-const STEP: u64 = 100;
 const CLIENTS: usize = 8;
 
 /// Lets midnight pass. The last eight bytes of a row are the end of its period.
@@ -88,8 +85,7 @@ impl Storm {
 
 async fn survive_kills(site: Site) {
     let first = Server::with_key(site.serve()).await;
-    let mut second = Server::start(site.serve()).await;
-    second.key.clone_from(&first.key);
+    let second = Server::start(site.serve()).await.using(&first.key);
     let mut servers = [first, second];
     let storm = Storm {
         urls: watch::Sender::new([0, 1].map(|n| Some(servers[n].base.clone()))),
@@ -100,8 +96,11 @@ async fn survive_kills(site: Site) {
     let quota = json!({"period": "day", "time_zone": time_zone_at_noon()});
     let bucket = "/v1/limits/plan/bucket?key=ada";
 
-    for round in 1..=ROUNDS {
-        let allowance = round * STEP;
+    let rounds: u64 = small_or_large(2, 4);
+    // The quota grows by this number of tokens in each round. A server is killed when half of them are gone.
+    let step = small_or_large(50, 100);
+    for round in 1..=rounds {
+        let allowance = round * step;
         servers[0]
             .put(
                 "/v1/limits/plan",
@@ -115,13 +114,12 @@ async fn survive_kills(site: Site) {
         let crash = async {
             let mut tally = storm.tally.subscribe();
             let halfway =
-                tally.wait_for(|tally| tally.kept + tally.unknown >= allowance - STEP / 2);
+                tally.wait_for(|tally| tally.kept + tally.unknown >= allowance - step / 2);
             drop(within("half of the new tokens are gone", DEADLINE, halfway).await);
             let victim = usize::from(round % 2 == 0);
             storm.urls.send_modify(|urls| urls[victim] = None);
             servers[victim].running.sigkill();
-            servers[victim] = Server::start(site.serve()).await;
-            servers[victim].key.clone_from(&storm.key);
+            servers[victim] = Server::start(site.serve()).await.using(&storm.key);
             storm
                 .urls
                 .send_modify(|urls| urls[victim] = Some(servers[victim].base.clone()));
@@ -148,7 +146,7 @@ async fn survive_kills(site: Site) {
         END_PERIOD_ON_POSTGRES
     })
     .await;
-    let everything = json!({"limit": "plan", "key": "ada", "cost": ROUNDS * STEP});
+    let everything = json!({"limit": "plan", "key": "ada", "cost": rounds * step});
     eventually("the next day has all tokens", DEADLINE, || async {
         storm
             .post(0, "check", &everything)
@@ -161,11 +159,11 @@ async fn survive_kills(site: Site) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_quota_stays_exact_while_servers_are_killed_on_sqlite() {
-    survive_kills(Site::new().migrated().await).await;
+    survive_kills(Site::on_sqlite().await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_quota_stays_exact_while_servers_are_killed_on_postgres() {
-    survive_kills(Site::on_postgres().await.migrated().await).await;
+    survive_kills(Site::on_postgres().await).await;
 }

@@ -11,13 +11,13 @@ use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 use stanchion_kernel::Entropy;
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{Fetch as _, assert_contains, eventually, id_of, small_or_large};
 
 use self::client::Client;
 use self::ledger::Ledger;
-use super::shop::Shop;
-use crate::process::DEADLINE;
-use crate::server::{Fetch as _, id_of, product};
+use super::pair::ServerPair;
+use crate::process::{Arguments as _, DEADLINE};
+use crate::server::product;
 use crate::site::Site;
 
 const LOCATIONS: [&str; 3] = ["default", "berlin", "rome"];
@@ -29,9 +29,6 @@ const KITS: [&str; 2] = ["KIT", "SET"];
 /// Contents that a kit can have.
 const RECIPES: [&[(&str, i64)]; 3] = [&[("A", 1), ("B", 2)], &[("A", 2), ("D", 1)], &[("C", 1)]];
 const CLIENTS: usize = 8;
-const KILLS: usize = 6;
-/// Number of actions before each kill.
-const ACTIONS: u64 = 100;
 /// Events without which a storm proves too little.
 const EVENTS: [&str; 17] = [
     "backorder",
@@ -54,7 +51,7 @@ const EVENTS: [&str; 17] = [
 ];
 
 struct Storm {
-    shop: Arc<Shop>,
+    pair: Arc<ServerPair>,
     /// Paths of the products in [`KITS`].
     kits: Vec<String>,
     ledger: Mutex<Ledger>,
@@ -74,8 +71,8 @@ fn own_sku(client: usize) -> String {
 }
 
 impl Storm {
-    async fn open(shop: Arc<Shop>) -> Arc<Self> {
-        let server = shop.servers[0].read().await;
+    async fn open(pair: Arc<ServerPair>) -> Arc<Self> {
+        let server = pair.servers[0].read().await;
         let mut kits = Vec::new();
         for (priority, code) in LOCATIONS.into_iter().enumerate() {
             let location = json!({"name": code, "priority": priority});
@@ -85,7 +82,7 @@ impl Storm {
             server.product(sku).await;
             let path = format!("/v1/stock/{sku}");
             let limit = json!({"backorder_limit": limit});
-            server.ok(reqwest::Method::PATCH, &path, limit).await;
+            server.patch(&path, limit).await;
         }
         for client in 0..CLIENTS {
             server.product(&own_sku(client)).await;
@@ -100,7 +97,7 @@ impl Storm {
         }
         drop(server);
         Arc::new(Self {
-            shop,
+            pair,
             kits,
             ledger: Mutex::default(),
             is_over: AtomicBool::new(false),
@@ -113,7 +110,7 @@ impl Storm {
 
     /// Waits for further actions of the clients.
     async fn go_on(&self) {
-        let goal = self.ledger().count("action") + ACTIONS;
+        let goal = self.ledger().count("action") + small_or_large(60, 100);
         eventually("the clients go on", DEADLINE, async || {
             self.ledger().count("action") >= goal
         })
@@ -122,7 +119,8 @@ impl Storm {
 }
 
 async fn run(site: Site) {
-    let storm = Storm::open(Shop::open(site.serve(), site.serve()).await).await;
+    let serve = || site.serve().without_search();
+    let storm = Storm::open(ServerPair::open(serve(), serve()).await).await;
     let clients: Vec<_> = (0..CLIENTS)
         .map(|number| {
             tokio::spawn(
@@ -130,9 +128,9 @@ async fn run(site: Site) {
             )
         })
         .collect();
-    for kill in 0..KILLS {
+    for kill in 0..small_or_large(2, 6) {
         storm.go_on().await;
-        storm.shop.crash(kill % 2, site.serve()).await;
+        storm.pair.crash(kill % 2, serve()).await;
     }
     storm.go_on().await;
     for event in EVENTS {
@@ -142,15 +140,12 @@ async fn run(site: Site) {
     for client in clients {
         client.await.expect("no client got a wrong response");
     }
-    for server in &storm.shop.servers {
+    for server in &storm.pair.servers {
         let server = server.read().await;
         let parts = PARTS.map(|(sku, _)| sku.to_owned());
         for sku in parts.into_iter().chain((0..CLIENTS).map(own_sku)) {
             let path = format!("/v1/stock/{sku}");
-            let stock = server
-                .with(&storm.shop.key, reqwest::Method::GET, &path)
-                .read_json()
-                .await;
+            let stock = server.get_as(&storm.pair.key, &path).read_json().await;
             storm.ledger().compare(&stock);
         }
         server.stop().await;
@@ -160,18 +155,18 @@ async fn run(site: Site) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_ledger_of_the_clients_matches_after_a_storm_on_sqlite() {
-    run(Site::new().migrated().await).await;
+    run(Site::on_sqlite().await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn the_ledger_of_the_clients_matches_after_a_storm_on_postgres() {
-    run(Site::on_postgres().await.migrated().await).await;
+    run(Site::on_postgres().await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL and PgBouncer"]
-async fn the_ledger_of_the_clients_matches_after_a_storm_through_a_pooler() {
-    let site = Site::on_postgres().await.migrated().await;
+async fn slow_the_ledger_of_the_clients_matches_after_a_storm_through_a_pooler() {
+    let site = Site::on_postgres().await;
     run(site.behind_a_pooler().await).await;
 }

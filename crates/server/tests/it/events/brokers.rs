@@ -7,7 +7,7 @@ mod fixtures;
 use stanchion_testkit::{Broker, BrokerKind, BrokerOptions};
 
 use self::fixtures::Queue;
-use super::shop::Shop;
+use crate::deployment::Deployment;
 
 #[tokio::test]
 #[ignore = "needs RabbitMQ and PostgreSQL"]
@@ -27,7 +27,7 @@ async fn rabbitmq_loses_nothing() {
         );
     };
     // A quorum queue gives up on a message after 21 deliveries.
-    let shop = faults::run(broker, Shop::on_postgres, 25, own_cases).await;
+    let shop = faults::run(broker, Deployment::on_postgres, 25, own_cases).await;
     cases::a_blocked_publisher_delays_nothing_else(broker, &shop).await;
 }
 
@@ -35,7 +35,7 @@ async fn rabbitmq_loses_nothing() {
 #[ignore = "needs RabbitMQ"]
 async fn rabbitmq_loses_nothing_on_sqlite() {
     let broker = &start(BrokerKind::RabbitMq).await;
-    faults::run(broker, Shop::on_sqlite, 3, async {}).await;
+    faults::run(broker, Deployment::on_sqlite, 3, async {}).await;
 }
 
 #[tokio::test]
@@ -50,7 +50,8 @@ async fn sqs_loses_nothing() {
             cases::a_test_event_of_s3_makes_no_job(broker)
         );
     };
-    let on_sqlite = async |config: &str| Shop::start(config, None, broker.variables()).await;
+    let on_sqlite =
+        async |config: &str| Deployment::with_variables(config, broker.variables()).await;
     faults::run(broker, on_sqlite, 3, own_cases).await;
 }
 
@@ -62,7 +63,7 @@ async fn kafka_loses_nothing() {
     let own_cases = async {
         cases::a_source_obeys_its_operator(broker, &missing, "create the topic").await;
     };
-    faults::run(broker, Shop::on_sqlite, 3, own_cases).await;
+    faults::run(broker, Deployment::on_sqlite, 3, own_cases).await;
 }
 
 #[tokio::test]
@@ -70,7 +71,7 @@ async fn kafka_loses_nothing() {
 async fn slow_a_source_lets_go_of_its_messages_while_the_database_refuses_them() {
     let broker = &start(BrokerKind::RabbitMq).await;
     let queue = Queue::create(broker, "in").await;
-    let shop = Shop::on_postgres(&queue.source("")).await;
+    let shop = Deployment::on_postgres(&queue.source("")).await;
     shop.refuse_jobs(true).await;
     queue.publish(0..50).await;
     shop.source("in", |status| status["connection"] == "connected")

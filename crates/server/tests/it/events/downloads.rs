@@ -11,18 +11,17 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_importer::{Gallery, ImageColumns, ImageLink};
 use stanchion_kernel::Uuid;
-use stanchion_media::demo::product_image;
 use stanchion_merchant::Products;
 use stanchion_shop::ShopSettings;
 use stanchion_store::Store;
 use stanchion_storefront::CatalogCache;
-use stanchion_testkit::{Database, assert_contains, assert_lacks, eventually};
+use stanchion_testkit::{assert_contains, assert_lacks, eventually, id_of};
 use stanchion_web::{Host, HostConfig};
 use tokio::net::TcpListener;
 
-use super::shop::Shop;
+use crate::deployment::Deployment;
 use crate::process::DEADLINE;
-use crate::server::id_of;
+use crate::server::photo;
 
 /// With the long lease, no stall repeats a download.
 pub(super) const ALLOWED: &str = "media.allowed_networks = ['127.0.0.2/31']\njobs.lease_ms = 60000";
@@ -37,7 +36,7 @@ async fn origin(address: &str) -> (String, impl Fn() -> usize) {
         let formats = "image/jpeg, image/png, image/webp, image/gif";
         assert_eq!(headers["accept"], formats);
         type Chunk = std::io::Result<&'static [u8]>;
-        let image = |seed: u16| product_image(seed.into()).expect("an image");
+        let image = |seed: u16| photo(seed.into());
         let code = |status| StatusCode::from_u16(status).expect("a status");
         match (&uri.path()[1..], uri.path()[1..].parse()) {
             (_, Ok(seed @ 0..10)) => image(seed).into_response(),
@@ -61,7 +60,7 @@ async fn origin(address: &str) -> (String, impl Fn() -> usize) {
 }
 
 /// Enqueues an import for the variant `C`, and returns the path of the job.
-async fn enqueue(shop: &Shop, url: &str) -> String {
+async fn enqueue(shop: &Deployment, url: &str) -> String {
     let args = json!({"sku": "C", "url": url, "alt": url.rsplit('/').next()});
     let job = json!({"kind": "image.import", "queue": "images", "args": args});
     format!("/v1/jobs/{}", id_of(&shop.post("/v1/jobs", job).await))
@@ -70,7 +69,7 @@ async fn enqueue(shop: &Shop, url: &str) -> String {
 #[tokio::test]
 async fn downloads_are_bounded_and_reach_only_allowed_addresses() {
     let config = format!("{ALLOWED}\nmedia.max_bytes = 200000\njobs.concurrency = 4");
-    let shop = Shop::on_sqlite(&config).await;
+    let shop = Deployment::on_sqlite(&config).await;
     let product = format!("/v1/products/{}", shop.product("C").await);
     let (base, requests) = origin("127.0.0.2").await;
     let (slow, hanging) = origin("127.0.0.3").await;
@@ -114,7 +113,7 @@ async fn downloads_are_bounded_and_reach_only_allowed_addresses() {
 #[tokio::test]
 async fn a_download_that_times_out_is_retried() {
     let timeout = ("STANCHION_MEDIA__UPLOAD_TIMEOUT_MS".into(), "200".into());
-    let shop = Shop::start(ALLOWED, None, vec![timeout]).await;
+    let shop = Deployment::with_variables(ALLOWED, vec![timeout]).await;
     shop.product("C").await;
     let job = enqueue(&shop, &format!("{}/hang", origin("127.0.0.2").await.0)).await;
     let job = shop.until(&job, |job| job["failures"] != 0).await;
@@ -124,7 +123,7 @@ async fn a_download_that_times_out_is_retried() {
 
 #[tokio::test]
 async fn retry_after_pauses_the_whole_host_and_costs_no_attempt() {
-    let shop = Shop::on_sqlite(ALLOWED).await;
+    let shop = Deployment::on_sqlite(ALLOWED).await;
     let images = format!("/v1/products/{}/images", shop.product("C").await);
     let (base, requests) = origin("127.0.0.2").await;
     let (other, _) = origin("127.0.0.3").await;
@@ -152,7 +151,7 @@ async fn retry_after_pauses_the_whole_host_and_costs_no_attempt() {
 
 #[tokio::test]
 async fn a_url_that_always_asks_for_a_pause_does_not_starve_its_host() {
-    let shop = Shop::on_sqlite(ALLOWED).await;
+    let shop = Deployment::on_sqlite(ALLOWED).await;
     shop.product("C").await;
     let (base, requests) = origin("127.0.0.2").await;
     let refused = enqueue(&shop, &format!("{base}/pause?1")).await;
@@ -165,19 +164,18 @@ async fn a_url_that_always_asks_for_a_pause_does_not_starve_its_host() {
 
 #[tokio::test]
 async fn products_follow_their_lists_and_share_downloads_on_sqlite() {
-    follow_lists(Shop::on_sqlite(&[ALLOWED, NO_WORKER].concat()).await).await;
+    follow_lists(Deployment::on_sqlite(&[ALLOWED, NO_WORKER].concat()).await).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn products_follow_their_lists_and_share_downloads_on_postgres() {
-    follow_lists(Shop::on_postgres(&[ALLOWED, NO_WORKER].concat()).await).await;
+    follow_lists(Deployment::on_postgres(&[ALLOWED, NO_WORKER].concat()).await).await;
 }
 
-async fn follow_lists(shop: Shop) {
+async fn follow_lists(shop: Deployment) {
     let (base, requests) = origin("127.0.0.2").await;
-    let file = format!("sqlite:{}/shop.db", shop.directory.path().display());
-    let store = Store::connect(shop.database.as_ref().map_or(&*file, Database::url)).await;
+    let store = Store::connect(&*shop.site.url()).await;
     let store = store.expect("a store");
     store.ready().await.expect("a schema");
     let host = Host::open(store, HostConfig::default(), Default::default()).await;
@@ -254,7 +252,7 @@ fn gallery(base: &str, names: &str) -> Gallery {
 }
 
 /// Waits until all downloads have ended, and the rendered images of the products have these alternative texts.
-async fn galleries(shop: &Shop, ids: &[String], expected: [&str; 3]) {
+async fn galleries(shop: &Deployment, ids: &[String], expected: [&str; 3]) {
     let all = |list: &Value| list.as_array().cloned().unwrap_or_default().into_iter();
     let has_ended = |job: Value| job["state"] == "completed" || job["state"] == "dead";
     shop.until("/v1/jobs?limit=100", |page| {

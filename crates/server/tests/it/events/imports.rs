@@ -2,19 +2,19 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_media::demo::product_image;
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{Fetch as _, assert_contains, id_of};
 
-use super::shop::{Shop, Webhook};
+use crate::deployment::Deployment;
 use crate::process::{fail, new_key, succeed};
-use crate::server::{Fetch as _, id_of, status};
+use crate::server::{photo, status};
+use crate::webhook::Webhook;
 
 fn import(sku: &str, key: &str) -> Value {
     json!({"kind": "image.import", "queue": "images", "args": {"sku": sku, "key": key}})
 }
 
 /// Enqueues the import of a file for the variant `A-1`, and returns the id of the job.
-async fn enqueue(shop: &Shop, key: &str) -> String {
+async fn enqueue(shop: &Deployment, key: &str) -> String {
     id_of(&shop.post("/v1/jobs", import("A-1", key)).await).to_owned()
 }
 
@@ -22,11 +22,11 @@ async fn enqueue(shop: &Shop, key: &str) -> String {
 async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
     let hook = Webhook::start().await;
     let config = format!("media.inbox = 'file:inbox'\n{}", hook.section("all", "*"));
-    let shop = Shop::on_sqlite(&config).await;
-    let inbox = shop.directory.path().join("inbox");
+    let shop = Deployment::on_sqlite(&config).await;
+    let inbox = shop.site.path().join("inbox");
     let key = "A-1/Grün 50% #1.jpg";
     std::fs::create_dir_all(inbox.join("A-1")).expect("a directory");
-    let lamp = product_image(1).expect("an image");
+    let lamp = photo(1);
     std::fs::write(inbox.join(key), lamp).expect("a file");
     std::fs::write(inbox.join("A-1/notes.txt"), "These lines are not an image.").expect("a file");
 
@@ -64,11 +64,12 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
 
 #[tokio::test]
 async fn missing_stores_are_outages_that_name_their_settings() {
-    let shop = Shop::on_sqlite("media.inbox = 'file:inbox'\nmedia.store = 'file:media'").await;
+    let shop =
+        Deployment::on_sqlite("media.inbox = 'file:inbox'\nmedia.store = 'file:media'").await;
     let product = format!("/v1/products/{}", shop.product("A-1").await);
-    let path = |name| shop.directory.path().join(name);
+    let path = |name| shop.site.path().join(name);
     let rename = |from, to| std::fs::rename(path(from), path(to)).expect("a directory");
-    let lamp = product_image(1).expect("an image");
+    let lamp = photo(1);
     std::fs::write(path("inbox/lamp.jpg"), &lamp).expect("a file");
 
     rename("inbox", "away");
@@ -106,7 +107,7 @@ async fn missing_stores_are_outages_that_name_their_settings() {
 
 #[tokio::test]
 async fn callers_cannot_reach_internal_jobs_or_import_without_the_scope() {
-    let shop = Shop::on_sqlite("media.inbox = 'file:inbox'").await;
+    let shop = Deployment::on_sqlite("media.inbox = 'file:inbox'").await;
     let post = async |path: &str, body: Value| shop.call(Method::POST, path, &body).await;
     for kind in "message.invalid image.render image.download".split(' ') {
         let job = json!({"kind": kind, "queue": "default"});
@@ -137,7 +138,7 @@ async fn callers_cannot_reach_internal_jobs_or_import_without_the_scope() {
         (&retry, json!({"edit": edit})),
         ("/v1/jobs/retry", json!({"filter": {}, "edit": edit})),
     ] {
-        let request = shop.with(&key, Method::POST, path).json(&body);
+        let request = shop.post_as(&key, path).json(&body);
         assert_eq!(status(request).await, 403, "{path}");
     }
     shop.post(&retry, json!({"edit": edit})).await;

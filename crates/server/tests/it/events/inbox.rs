@@ -7,11 +7,10 @@ use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_media::demo::product_image;
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{assert_contains, eventually, id_of, patiently};
 
-use super::shop::Shop;
+use crate::deployment::Deployment;
 use crate::process::DEADLINE;
-use crate::server::id_of;
 
 /// With the long timeouts, a busy machine repeats no job.
 const CONFIG: &str = "media.inbox = 'file:inbox'
@@ -23,26 +22,26 @@ jobs.lease_ms = 60000";
 
 /// The directory of one variant in the inbox.
 struct Folder<'a> {
-    shop: &'a Shop,
+    shop: &'a Deployment,
     sku: &'a str,
     product: String,
 }
 
 impl<'a> Folder<'a> {
-    async fn new(shop: &'a Shop, sku: &'a str) -> Self {
+    async fn new(shop: &'a Deployment, sku: &'a str) -> Self {
         let product = format!("/v1/products/{}", shop.product(sku).await);
         Self::of_variant(shop, sku, product)
     }
 
     /// `product` is the path of an existing product.
-    fn of_variant(shop: &'a Shop, sku: &'a str, product: String) -> Self {
+    fn of_variant(shop: &'a Deployment, sku: &'a str, product: String) -> Self {
         let folder = Self { shop, sku, product };
         fs::create_dir(folder.path("")).expect("a directory");
         folder
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        let inbox = self.shop.directory.path().join("inbox");
+        let inbox = self.shop.site.path().join("inbox");
         inbox.join(self.sku).join(name)
     }
 
@@ -87,7 +86,7 @@ impl<'a> Folder<'a> {
             let widths = images.iter().map(|image| image["width"].as_u64());
             widths.eq(numbers.iter().map(|number| Some(u64::from(*number))))
         };
-        eventually(&format!("{} shows {numbers:?}", self.sku), DEADLINE, shown).await;
+        patiently(&format!("{} shows {numbers:?}", self.sku), DEADLINE, shown).await;
     }
 
     /// Waits until the variant is linked to the photos with these numbers, in the order of the gallery.
@@ -106,7 +105,7 @@ impl<'a> Folder<'a> {
 
     async fn edit(&self, index: usize, fields: Value) {
         let path = format!("/v1/images/{}", id_of(&self.images().await[index]));
-        self.shop.ok(Method::PATCH, &path, fields).await;
+        self.shop.patch(&path, fields).await;
     }
 }
 
@@ -118,16 +117,16 @@ fn photo(number: u8) -> Vec<u8> {
 
 #[tokio::test]
 async fn the_inbox_behaves_like_a_folder_on_sqlite() {
-    behaves_like_a_folder(&Shop::on_sqlite(CONFIG).await).await;
+    behaves_like_a_folder(&Deployment::on_sqlite(CONFIG).await).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_inbox_behaves_like_a_folder_on_postgres() {
-    behaves_like_a_folder(&Shop::on_postgres(CONFIG).await).await;
+    behaves_like_a_folder(&Deployment::on_postgres(CONFIG).await).await;
 }
 
-async fn behaves_like_a_folder(shop: &Shop) {
+async fn behaves_like_a_folder(shop: &Deployment) {
     tokio::join!(
         files_are_sorted_and_replaced(Folder::new(shop, "A").await),
         copies_and_renamed_files_share_an_image(Folder::new(shop, "B").await),
@@ -240,7 +239,7 @@ async fn an_upload_is_never_replaced(folder: Folder<'_>) {
     folder.is_shown_by(&[]).await;
 }
 
-async fn each_variant_gets_the_files_of_its_own_directory(shop: &Shop) {
+async fn each_variant_gets_the_files_of_its_own_directory(shop: &Deployment) {
     let variant = |sku: &str| json!({"sku": sku, "options": {"Color": sku}, "regular_price": 100});
     let variants = ["BLUE", "RED"].map(variant);
     let tee = json!({"name": "Tee", "currency": "EUR", "status": "active", "variants": variants});
@@ -279,7 +278,7 @@ async fn the_newest_content_wins(folder: Folder<'_>) {
     let slow = folder.enqueue("front", json!({})).await;
     let job = format!("/v1/jobs/{slow}");
     let has_read = async || {
-        let uploads = fs::read_dir(folder.shop.directory.path().join("work"));
+        let uploads = fs::read_dir(folder.shop.site.path().join("work"));
         let mut uploads = uploads.expect("a directory").flatten();
         uploads.any(|upload| upload.path().join("original").exists())
             || folder.shop.get(&job).await["state"] == "completed"

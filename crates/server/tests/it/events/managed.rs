@@ -9,24 +9,28 @@ use ring::hmac;
 use serde_json::{Value, json};
 use stanchion_store::query::Query;
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Clock, TempDir, assert_contains, assert_lacks, eventually, hold};
+use stanchion_testkit::{
+    Clock, Fetch as _, assert_contains, assert_lacks, eventually, hold, id_of, on_both_databases,
+};
 
-use super::shop::{Request, Shop, Webhook};
-use super::webhooks::on_both;
+use crate::demo_start::empty_demo;
+use crate::deployment::Deployment;
 use crate::process::{DEADLINE, finish, new_key, succeed};
-use crate::server::{Fetch as _, Server, id_of, product, serve};
+use crate::server::{Server, product};
+use crate::site::Site;
+use crate::webhook::{Request, Webhook};
 
 pub(super) const ALLOWED: &str = "events.allowed_networks = ['127.0.0.1/32']\n";
 const ERP: &str = "/v1/webhooks/erp";
 
-on_both!(
-    a_webhook_is_created_changed_and_deleted_while_two_servers_run,
-    a_replay_sends_events_again_and_skips_none,
-    failed_events_outlast_their_retries_and_are_sent_again_on_request,
-    a_gap_replaces_failed_events_that_are_too_old_or_too_many,
-    the_number_of_webhooks_is_bounded,
+on_both_databases! {
+    a_webhook_is_created_changed_and_deleted_while_two_servers_run
+    a_replay_sends_events_again_and_skips_none
+    failed_events_outlast_their_retries_and_are_sent_again_on_request
+    a_gap_replaces_failed_events_that_are_too_old_or_too_many
+    the_number_of_webhooks_is_bounded
     a_restored_webhook_is_paused_and_needs_its_auth_secret
-);
+}
 
 fn input(url: &str, types: &str) -> Value {
     json!({"url": url, "types": [types]})
@@ -67,12 +71,10 @@ async fn signers(server: &Server, hook: &Webhook, secrets: &[&Value]) -> Vec<boo
         .collect()
 }
 
-async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
-    start: impl AsyncFn(&str) -> Shop,
-) {
+async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(site: Site) {
     let old = Webhook::start().await;
     let new = Webhook::start().await;
-    let shop = start(ALLOWED).await;
+    let shop = Deployment::start(site, ALLOWED).await;
     let other = shop.serve(shop.command()).await;
     shop.product("EARLIER").await;
     let secret = create(&shop, &old, "product.*").await;
@@ -133,7 +135,7 @@ async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
 
 #[tokio::test]
 async fn old_secrets_sign_until_the_overlap_ends() {
-    let shop = Shop::on_sqlite(ALLOWED).await;
+    let shop = Deployment::on_sqlite(ALLOWED).await;
     let hook = Webhook::start().await;
     let rotate = async |body| action(&shop, "rotate-secret", body).await["secret"].take();
     let first = create(&shop, &hook, "product.*").await;
@@ -151,7 +153,7 @@ async fn old_secrets_sign_until_the_overlap_ends() {
     let signed = signers(&shop, &hook, &[&fourth, &fifth]).await;
     assert_eq!(signed, [false, true]);
 
-    let file = rusqlite::Connection::open(shop.directory.path().join("shop.db")).unwrap();
+    let file = shop.site.connect();
     let sql = "SELECT definition FROM stanchion_events_webhooks";
     let stored: String = file.query_row(sql, [], |row| row.get(0)).unwrap();
     for hidden in ["secret-path", fifth.as_str().unwrap()] {
@@ -160,19 +162,14 @@ async fn old_secrets_sign_until_the_overlap_ends() {
     }
 }
 
-async fn execute(shop: &Shop, query: Query) {
-    let file = format!("sqlite:{}", shop.directory.path().join("shop.db").display());
-    let database = shop.database.as_ref();
-    let url = database.map_or(&*file, |database| database.url());
-    let store = Store::connect(StoreConfig::from(url)).await;
+async fn execute(shop: &Deployment, query: Query) {
+    let store = Store::connect(StoreConfig::new(shop.site.url())).await;
     let store = store.expect("the database");
     query.execute(&store).await.expect("a write");
 }
 
-async fn a_gap_replaces_failed_events_that_are_too_old_or_too_many(
-    start: impl AsyncFn(&str) -> Shop,
-) {
-    let shop = start(ALLOWED).await;
+async fn a_gap_replaces_failed_events_that_are_too_old_or_too_many(site: Site) {
+    let shop = Deployment::start(site, ALLOWED).await;
     let day = Duration::from_hours(24);
     let sql = "WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < $2)
         INSERT INTO stanchion_events.failed_events (name, event_id, event_type, subject, body, error, retries, failed_at, retry_at)
@@ -197,10 +194,8 @@ async fn a_gap_replaces_failed_events_that_are_too_old_or_too_many(
     assert_eq!(json!(types), json!(["feed.gap", "feed.gap"]));
 }
 
-async fn failed_events_outlast_their_retries_and_are_sent_again_on_request(
-    start: impl AsyncFn(&str) -> Shop,
-) {
-    let shop = start(ALLOWED).await;
+async fn failed_events_outlast_their_retries_and_are_sent_again_on_request(site: Site) {
+    let shop = Deployment::start(site, ALLOWED).await;
     let hook = Webhook::start().await;
     hook.respond(|event| Some(if event["subject"] == "A" { 204 } else { 400 }));
     let both = json!({"url": hook.url, "types": ["product.created", "stock.*"]});
@@ -231,7 +226,7 @@ async fn failed_events_outlast_their_retries_and_are_sent_again_on_request(
 
     hook.respond(|_| Some(204));
     let owner = new_key(shop.command(), "webhooks:admin,catalog:read,stock:read").await;
-    let resume = shop.with(&owner, Method::POST, &format!("{ERP}/resume"));
+    let resume = shop.post_as(&owner, &format!("{ERP}/resume"));
     assert_eq!(resume.status_and_json().await.0, 200);
     for id in &products {
         hook.event("product.created", id).await;
@@ -239,8 +234,8 @@ async fn failed_events_outlast_their_retries_and_are_sent_again_on_request(
     shop.until(ERP, |status| status["failed_events"] == 0).await;
 }
 
-async fn a_replay_sends_events_again_and_skips_none(start: impl AsyncFn(&str) -> Shop) {
-    let shop = start(ALLOWED).await;
+async fn a_replay_sends_events_again_and_skips_none(site: Site) {
+    let shop = Deployment::start(site, ALLOWED).await;
     let hook = Webhook::start().await;
     let clock = Clock::system();
     let path = format!("{ERP}/replay");
@@ -285,7 +280,8 @@ async fn only_public_and_allowed_addresses_are_called() {
     let proxy = Webhook::start().await;
     let hook = Webhook::start().await;
     let variables = vec![("http_proxy".to_owned(), proxy.url.clone())];
-    let shop = Shop::start("media.allowed_networks = ['127.0.0.0/8']", None, variables).await;
+    let shop =
+        Deployment::with_variables("media.allowed_networks = ['127.0.0.0/8']", variables).await;
     let own = format!("{}/demo/webhook", shop.base);
     let others =
         "http://0x7f.1/ http://[::ffff:10.0.0.1]/ http://169.254.169.254/ amqp://host?queue=q";
@@ -322,8 +318,8 @@ async fn only_public_and_allowed_addresses_are_called() {
 #[tokio::test]
 async fn only_a_demo_allows_webhooks_to_loopback() {
     let hook = Webhook::start().await;
-    let directory = TempDir::new().unwrap();
-    let demo = Server::demo(directory.path()).await;
+    let site = empty_demo().await;
+    let demo = Server::demo(site.serve()).await;
     for url in [&hook.url, &hook.url.replace("127.0.0.1", "localhost")] {
         demo.put(ERP, input(url, "product.deleted")).await;
         assert_eq!(action(&demo, "test", Value::Null).await["status"], 204);
@@ -356,7 +352,7 @@ async fn only_a_demo_allows_webhooks_to_loopback() {
     let loopback = input(&hook.url, "product.deleted");
     demo.put(ERP, loopback.clone()).await;
     demo.stop().await;
-    let plain = Server::with_key(serve(directory.path())).await;
+    let plain = Server::with_key(site.serve()).await;
     assert_eq!(plain.call(Method::PUT, ERP, &loopback).await.0, 422);
     let attempt = action(&plain, "test", Value::Null).await;
     assert_contains(&attempt["error"].to_string(), "events.allowed_networks");
@@ -367,11 +363,12 @@ async fn only_a_demo_allows_webhooks_to_loopback() {
 async fn a_caller_needs_the_scopes_of_the_types_and_cannot_change_the_configuration() {
     let hook = Webhook::start().await;
     hook.respond(|_| Some(307));
-    let shop = Shop::on_sqlite(&(ALLOWED.to_owned() + &hook.section("file", "product.*"))).await;
+    let shop =
+        Deployment::on_sqlite(&(ALLOWED.to_owned() + &hook.section("file", "product.*"))).await;
     let key = new_key(shop.command(), "webhooks:admin,catalog:read").await;
     let call = async |method: &str, path: &str, body: &Value| {
         let path = format!("/v1/webhooks{path}");
-        let request = shop.with(&key, method.parse().unwrap(), &path);
+        let request = shop.request_as(&key, method.parse().unwrap(), &path);
         request.json(body).status_and_json().await
     };
     let (status, problem) = call("PUT", "/erp", &input(&hook.url, "*")).await;
@@ -415,10 +412,10 @@ async fn a_caller_needs_the_scopes_of_the_types_and_cannot_change_the_configurat
 
 #[tokio::test]
 async fn the_slugs_of_drafts_reach_only_urls_that_editors_have_chosen() {
-    let shop = Shop::on_sqlite(ALLOWED).await;
+    let shop = Deployment::on_sqlite(ALLOWED).await;
     let key = new_key(shop.command(), "webhooks:admin,catalog:read").await;
     let put_as_reader = async |name: &str, body: Value| {
-        let request = shop.with(&key, Method::PUT, &format!("/v1/webhooks/{name}"));
+        let request = shop.request_as(&key, Method::PUT, &format!("/v1/webhooks/{name}"));
         request.json(&body).status_and_json().await.0
     };
     let of_editor = Webhook::start().await;
@@ -451,19 +448,19 @@ async fn the_slugs_of_drafts_reach_only_urls_that_editors_have_chosen() {
 
 #[tokio::test]
 async fn a_key_for_some_queues_cannot_subscribe_to_the_dead_letters_of_all() {
-    let shop = Shop::on_sqlite("").await;
+    let shop = Deployment::on_sqlite("").await;
     let scopes = ["webhooks:admin", "jobs:read", "catalog:read"];
     let new = json!({"name": "billing", "scopes": scopes, "queues": ["billing"]});
     let created = shop.post("/v1/keys", new).await;
     for (types, expected) in [("job.dead", 403), ("product.*", 201)] {
-        let request = shop.with(created["key"].as_str().unwrap(), Method::PUT, ERP);
+        let request = shop.request_as(created["key"].as_str().unwrap(), Method::PUT, ERP);
         let request = request.json(&input("https://erp.example/", types));
         assert_eq!(request.status_and_json().await.0, expected, "{types}");
     }
 }
 
-async fn the_number_of_webhooks_is_bounded(start: impl AsyncFn(&str) -> Shop) {
-    let shop = start("").await;
+async fn the_number_of_webhooks_is_bounded(site: Site) {
+    let shop = Deployment::start(site, "").await;
     let body = input("https://erp.example/", "job.dead");
     let put = async |number: u32| {
         let path = format!("/v1/webhooks/erp-{number}");
@@ -473,12 +470,12 @@ async fn the_number_of_webhooks_is_bounded(start: impl AsyncFn(&str) -> Shop) {
     statuses.sort_unstable();
     assert_eq!(statuses, [&[201; 10][..], &[409; 2]].concat());
     let key = new_key(shop.command(), "webhooks:admin,jobs:read").await;
-    let request = shop.with(&key, Method::PUT, ERP).json(&body);
+    let request = shop.request_as(&key, Method::PUT, ERP).json(&body);
     assert_eq!(request.status_and_json().await.0, 201);
 }
 
-async fn a_restored_webhook_is_paused_and_needs_its_auth_secret(start: impl AsyncFn(&str) -> Shop) {
-    let mut shop = start(ALLOWED).await;
+async fn a_restored_webhook_is_paused_and_needs_its_auth_secret(site: Site) {
+    let mut shop = Deployment::start(site, ALLOWED).await;
     let hook = Webhook::start().await;
     let secret = create(&shop, &hook, "product.*").await;
     succeed(shop.command().args(["backup", "monday"])).await;
@@ -514,7 +511,7 @@ async fn a_restored_webhook_is_paused_and_needs_its_auth_secret(start: impl Asyn
 
 #[tokio::test]
 async fn a_later_change_does_not_hide_who_redirected_a_webhook() {
-    let shop = Shop::on_sqlite("").await;
+    let shop = Deployment::on_sqlite("").await;
     shop.put(ERP, input("https://erp.example/", "job.dead"))
         .await;
     let stolen = new_key(
@@ -522,7 +519,7 @@ async fn a_later_change_does_not_hide_who_redirected_a_webhook() {
         "webhooks:admin,jobs:read,catalog:read,catalog:write",
     )
     .await;
-    let request = shop.with(&stolen, Method::PUT, ERP);
+    let request = shop.request_as(&stolen, Method::PUT, ERP);
     let request = request.json(&input("https://erp.example/thief", "job.dead"));
     assert_eq!(request.status_and_json().await.0, 200);
     let redirected = shop.get(ERP).await;
@@ -537,7 +534,7 @@ async fn a_later_change_does_not_hide_who_redirected_a_webhook() {
 
 #[tokio::test]
 async fn a_later_change_does_not_hide_who_has_the_secret() {
-    let shop = Shop::on_sqlite("").await;
+    let shop = Deployment::on_sqlite("").await;
     let url = "https://erp.example/";
     shop.put(ERP, input(url, "job.dead")).await;
     let created = shop.get(ERP).await;
@@ -545,7 +542,7 @@ async fn a_later_change_does_not_hide_who_has_the_secret() {
     let scopes = "webhooks:admin,jobs:read,catalog:read";
     let stolen = new_key(shop.command(), scopes).await;
     let path = format!("{ERP}/rotate-secret");
-    let request = shop.with(&stolen, Method::POST, &path).json(&json!({}));
+    let request = shop.post_as(&stolen, &path).json(&json!({}));
     assert_eq!(request.status_and_json().await.0, 200);
     let rotated = shop.get(ERP).await;
 
@@ -557,7 +554,7 @@ async fn a_later_change_does_not_hide_who_has_the_secret() {
 
 #[tokio::test]
 async fn secret_headers_reach_only_the_url_that_they_were_set_for() {
-    let shop = Shop::on_sqlite(ALLOWED).await;
+    let shop = Deployment::on_sqlite(ALLOWED).await;
     let hook = Webhook::start().await;
     let other = Webhook::start().await;
     let with =

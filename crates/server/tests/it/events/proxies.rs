@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use reqwest::Method;
 use serde_json::json;
 
-use super::shop::{Shop, Webhook};
+use crate::deployment::Deployment;
 use crate::process::{finish, succeed};
+use crate::webhook::Webhook;
 
 /// Starts an endpoint that plays a proxy for plain HTTP, and returns it with the variable that selects it.
 async fn proxy() -> (Webhook, Vec<(String, String)>) {
@@ -37,7 +38,7 @@ async fn only_remote_urls_of_the_operator_go_through_the_proxy() {
         local.section("local", "product.*"),
         remote.replace(&local.url, "http://hooks.invalid/"),
     ];
-    let shop = Shop::start(&config.concat(), None, variables).await;
+    let shop = Deployment::with_variables(&config.concat(), variables).await;
     assert!(!issuer.requests().is_empty(), "the keys were loaded");
     let id = shop.product("A").await;
     local.event("product.created", &id).await;
@@ -69,10 +70,10 @@ async fn a_bucket_is_behind_the_proxy_and_its_local_credentials_are_not() {
     let agent = format!("http://{}/", listener.local_addr().unwrap());
     tokio::spawn(axum::serve(listener, router).into_future());
 
-    let directory = crate::process::directory_with_database().await;
-    std::fs::write(directory.path().join("token"), "t").unwrap();
-    let check = crate::process::stanchion(directory.path())
-        .args(["serve", "--check"])
+    let site = crate::site::Site::on_sqlite().await;
+    std::fs::write(site.path().join("token"), "t").unwrap();
+    let check = site
+        .command(&["serve", "--check"])
         .envs(variables)
         .env("STANCHION_MEDIA__STORE", "s3://images")
         .env("AWS_ENDPOINT", "http://s3.invalid")

@@ -4,19 +4,20 @@ use std::collections::BTreeSet;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{assert_contains, eventually};
+use stanchion_testkit::{assert_contains, eventually, id_of, on_both_databases};
 
-use super::shop::{Shop, Webhook};
-use super::webhooks::on_both;
+use crate::deployment::Deployment;
 use crate::process::{DEADLINE, new_key};
-use crate::server::{Server, id_of, product};
+use crate::server::{Server, product};
+use crate::site::Site;
+use crate::webhook::Webhook;
 
-on_both!(
-    every_change_of_an_offer_is_announced,
-    sales_are_merged_and_the_last_one_survives_a_crash,
-    safety_stock_is_announced_and_evicts_no_page,
+on_both_databases! {
+    every_change_of_an_offer_is_announced
+    sales_are_merged_and_the_last_one_survives_a_crash
+    safety_stock_is_announced_and_evicts_no_page
     only_those_who_ask_for_quantities_get_them
-);
+}
 
 const TYPE: &str = "quantity.changed";
 
@@ -27,7 +28,7 @@ struct Reader {
 }
 
 impl Reader {
-    async fn start(shop: &Shop) -> Self {
+    async fn start(shop: &Deployment) -> Self {
         let mut reader = Self {
             cursor: "now".to_owned(),
             marks: 0,
@@ -36,7 +37,7 @@ impl Reader {
         reader
     }
 
-    async fn page(&mut self, shop: &Shop, query: &str) -> Vec<Value> {
+    async fn page(&mut self, shop: &Deployment, query: &str) -> Vec<Value> {
         let page = shop
             .get(&format!("/v1/changes?{query}&after={}", self.cursor))
             .await;
@@ -48,7 +49,7 @@ impl Reader {
     }
 
     /// Waits until all writes so far are announced, and returns their changes. A new product marks their end.
-    async fn catch_up(&mut self, shop: &Shop) -> Vec<Value> {
+    async fn catch_up(&mut self, shop: &Deployment) -> Vec<Value> {
         self.marks += 1;
         let mark = format!("MARK-{}", self.marks);
         shop.product(&mark).await;
@@ -62,7 +63,7 @@ impl Reader {
         changes
     }
 
-    async fn expect(&mut self, shop: &Shop, skus: &str) {
+    async fn expect(&mut self, shop: &Deployment, skus: &str) {
         let changes = self.catch_up(shop).await;
         let announced: BTreeSet<_> = changes
             .iter()
@@ -82,8 +83,8 @@ async fn reserve(server: &Server, sku: &str) -> Value {
 }
 
 /// Each SKU is named after what happens to it, so that one announcement checks them all.
-async fn every_change_of_an_offer_is_announced(start: impl AsyncFn(&str) -> Shop) {
-    let shop = start("").await;
+async fn every_change_of_an_offer_is_announced(site: Site) {
+    let shop = Deployment::start(site, "").await;
     let mut reader = Reader::start(&shop).await;
     let edits = [
         ("ARCHIVED", json!({"status": "archived"})),
@@ -118,7 +119,7 @@ async fn every_change_of_an_offer_is_announced(start: impl AsyncFn(&str) -> Shop
     reader.catch_up(&shop).await;
 
     for (path, (_, edit)) in paths.iter().zip(edits) {
-        shop.ok(Method::PATCH, path, edit).await;
+        shop.patch(path, edit).await;
     }
     shop.delete(&format!("/v1/products/{deleted}")).await;
     reserve(&shop, "SOLD").await;
@@ -129,27 +130,22 @@ async fn every_change_of_an_offer_is_announced(start: impl AsyncFn(&str) -> Shop
     )
     .await;
     shop.adjust("RECEIVED", 1).await;
-    shop.ok(
-        Method::PATCH,
-        "/v1/stock/BACKORDER",
-        json!({"backorder_limit": 5}),
-    )
-    .await;
+    shop.patch("/v1/stock/BACKORDER", json!({"backorder_limit": 5}))
+        .await;
     let expected =
         "ARCHIVED KIT-ARCHIVED DRAFT DISABLED UNTRACKED KIT-UNTRACKED RENAMED NEW-NAME DELETED
         SOLD KIT-SOLD SHARED TWIN-1 TWIN-2 RELEASED RECEIVED BACKORDER";
     reader.expect(&shop, expected).await;
 
-    shop.ok(Method::PATCH, &paths[0], json!({"status": "active"}))
-        .await;
+    shop.patch(&paths[0], json!({"status": "active"})).await;
     reader.expect(&shop, "ARCHIVED KIT-ARCHIVED").await;
 }
 
-async fn sales_are_merged_and_the_last_one_survives_a_crash(start: impl AsyncFn(&str) -> Shop) {
-    let mut shop = start("").await;
+async fn sales_are_merged_and_the_last_one_survives_a_crash(site: Site) {
+    let mut shop = Deployment::start(site, "").await;
     let mut reader = Reader::start(&shop).await;
     let mut second = None;
-    if shop.database.is_some() {
+    if !shop.site.is_sqlite() {
         let command = shop.command().env("STANCHION_SEARCH__ENABLED", "false");
         second = Some(shop.serve(command).await);
     }
@@ -177,8 +173,8 @@ async fn sales_are_merged_and_the_last_one_survives_a_crash(start: impl AsyncFn(
     reader.expect(&shop, "LAMP").await;
 }
 
-async fn safety_stock_is_announced_and_evicts_no_page(start: impl AsyncFn(&str) -> Shop) {
-    let shop = start("").await;
+async fn safety_stock_is_announced_and_evicts_no_page(site: Site) {
+    let shop = Deployment::start(site, "").await;
     let mut reader = Reader::start(&shop).await;
     let path = format!("/v1/products/{}", shop.product("LAMP").await);
     shop.adjust("LAMP", 100).await;
@@ -194,7 +190,7 @@ async fn safety_stock_is_announced_and_evicts_no_page(start: impl AsyncFn(&str) 
         shop.until("/v1/stock/LAMP", |stock| stock["offerable"] == 100 - units)
             .await;
         reader.expect(&shop, "LAMP").await;
-        let page = shop.anonymous(Method::GET, &path).send().await;
+        let page = shop.visit(&path).send().await;
         if page.expect("a response").headers()["cache-status"] == "stanchion; hit" {
             return;
         }
@@ -202,7 +198,7 @@ async fn safety_stock_is_announced_and_evicts_no_page(start: impl AsyncFn(&str) 
     panic!("each announcement has evicted the page");
 }
 
-async fn only_those_who_ask_for_quantities_get_them(start: impl AsyncFn(&str) -> Shop) {
+async fn only_those_who_ask_for_quantities_get_them(site: Site) {
     let all = Webhook::start().await;
     let market = Webhook::start().await;
     let hanging = Webhook::start().await;
@@ -212,7 +208,7 @@ async fn only_those_who_ask_for_quantities_get_them(start: impl AsyncFn(&str) ->
         market.section("market", TYPE),
         hanging.section("hanging", "quantity.*"),
     ];
-    let shop = start(&sections.concat()).await;
+    let shop = Deployment::start(site, &sections.concat()).await;
     let mut reader = Reader::start(&shop).await;
     let id = shop.product("LAMP").await;
     let data = market.event(TYPE, "LAMP").await["data"].take();
@@ -239,8 +235,8 @@ async fn only_those_who_ask_for_quantities_get_them(start: impl AsyncFn(&str) ->
     let key = new_key(shop.command(), "changes:read,webhooks:admin").await;
     let webhook = json!({"url": "https://market.example/hook", "types": [TYPE]});
     for request in [
-        shop.with(&key, Method::GET, "/v1/changes?topic=quantity&after=now"),
-        shop.with(&key, Method::PUT, "/v1/webhooks/other")
+        shop.get_as(&key, "/v1/changes?topic=quantity&after=now"),
+        shop.request_as(&key, Method::PUT, "/v1/webhooks/other")
             .json(&webhook),
     ] {
         let response = request.send().await.expect("a response");

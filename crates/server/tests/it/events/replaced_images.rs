@@ -6,25 +6,24 @@ use std::sync::{Arc, Mutex};
 use axum::http::{StatusCode, Uri};
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_media::demo::product_image;
-use stanchion_testkit::{assert_contains, assert_lacks};
+use stanchion_testkit::{Fetch as _, assert_contains, assert_lacks, id_of};
 use tokio::net::TcpListener;
 
 use super::downloads::ALLOWED;
-use super::shop::Shop;
+use crate::deployment::Deployment;
 use crate::process::succeed;
-use crate::server::{Fetch as _, id_of};
+use crate::server::photo;
 
 /// A shop that imports files, and the host of its images.
 struct Importer {
-    shop: Shop,
+    shop: Deployment,
     base: String,
     /// Seed of the image at each path with its query. Others get 404.
     files: Arc<Mutex<HashMap<String, u64>>>,
 }
 
 impl Importer {
-    async fn start(shop: Shop) -> Self {
+    async fn start(shop: Deployment) -> Self {
         let files = Arc::new(Mutex::new(HashMap::<String, u64>::new()));
         let served = Arc::clone(&files);
         let handle = async move |uri: Uri| {
@@ -33,7 +32,7 @@ impl Importer {
                 .expect("a lock")
                 .get(&uri.to_string())
                 .copied();
-            let image = seed.map(|seed| product_image(seed).expect("an image"));
+            let image = seed.map(|seed| photo(seed));
             image.ok_or(StatusCode::NOT_FOUND)
         };
         let listener = TcpListener::bind("127.0.0.2:0").await.expect("a port");
@@ -134,16 +133,16 @@ fn config() -> String {
 
 #[tokio::test]
 async fn an_image_stays_until_its_replacement_is_ready_on_sqlite() {
-    replace_images(Shop::on_sqlite(&config()).await).await;
+    replace_images(Deployment::on_sqlite(&config()).await).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn an_image_stays_until_its_replacement_is_ready_on_postgres() {
-    replace_images(Shop::on_postgres(&config()).await).await;
+    replace_images(Deployment::on_postgres(&config()).await).await;
 }
 
-async fn replace_images(shop: Shop) {
+async fn replace_images(shop: Deployment) {
     let importer = Importer::start(shop).await;
     importer.import("a", "a?v=1:1 b?v=1:2 c?v=1:3").await;
     let first = importer.ids("a").await;
@@ -185,7 +184,7 @@ async fn replace_images(shop: Shop) {
 
 #[tokio::test]
 async fn full_galleries_duplicates_and_broken_urls_do_not_block_a_list() {
-    let importer = Importer::start(Shop::on_sqlite(&config()).await).await;
+    let importer = Importer::start(Deployment::on_sqlite(&config()).await).await;
     importer.import("a", "a:1 b:2 c:3").await;
     let full = importer.ids("a").await;
     importer.import("a", "d:4 e:5 f:6").await;
@@ -214,7 +213,7 @@ async fn full_galleries_duplicates_and_broken_urls_do_not_block_a_list() {
 #[tokio::test]
 async fn a_later_import_shares_an_image_that_has_a_public_url() {
     let config = config() + "\nmedia.public_url = 'https://cdn.example.com'";
-    let importer = Importer::start(Shop::on_sqlite(&config).await).await;
+    let importer = Importer::start(Deployment::on_sqlite(&config).await).await;
     importer.import("a", "a:1").await;
     importer.import("b", "a").await;
     assert_eq!(importer.ids("b").await.len(), 1);
@@ -222,16 +221,16 @@ async fn a_later_import_shares_an_image_that_has_a_public_url() {
 
 #[tokio::test]
 async fn variants_follow_the_images_of_later_files_on_sqlite() {
-    follow_variant_images(Shop::on_sqlite(&config()).await).await;
+    follow_variant_images(Deployment::on_sqlite(&config()).await).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn variants_follow_the_images_of_later_files_on_postgres() {
-    follow_variant_images(Shop::on_postgres(&config()).await).await;
+    follow_variant_images(Deployment::on_postgres(&config()).await).await;
 }
 
-async fn follow_variant_images(shop: Shop) {
+async fn follow_variant_images(shop: Deployment) {
     let importer = Importer::start(shop).await;
     let first = importer.tee(&[("a:1", "a"), ("b:2", "b"), ("", "")]);
     importer.run(&first).await;
@@ -275,7 +274,7 @@ async fn follow_variant_images(shop: Shop) {
 #[tokio::test]
 async fn many_variants_share_the_photos_of_their_product() {
     const PHOTOS: usize = 21;
-    let importer = Importer::start(Shop::on_sqlite(ALLOWED).await).await;
+    let importer = Importer::start(Deployment::on_sqlite(ALLOWED).await).await;
     let photos: Vec<_> = (0..PHOTOS).map(|n| format!("{n}:{n}")).collect();
     let row = |n: usize| {
         (
@@ -297,8 +296,7 @@ async fn many_variants_share_the_photos_of_their_product() {
     let expected: Vec<_> = (0..96).map(|n| [n % PHOTOS]).collect();
     assert_eq!(importer.links().await, json!(expected));
 
-    let database = rusqlite::Connection::open(importer.shop.directory.path().join("shop.db"));
-    let database = database.expect("a database");
+    let database = importer.shop.site.connect();
     let count = |rows: &str| -> i64 {
         let count = format!("SELECT count(*) FROM {rows}");
         database
@@ -309,7 +307,7 @@ async fn many_variants_share_the_photos_of_their_product() {
     let feed = "stanchion_store_feed WHERE topic IN ('product', 'image', 'stock')";
     let entries = count(feed);
     assert!((21..=70).contains(&entries), "{entries}");
-    let page = importer.shop.anonymous(Method::GET, "/v1/products/tee");
+    let page = importer.shop.visit("/v1/products/tee");
     let page = page.header("cache-control", "no-cache").fetch().await;
     assert_eq!(page.status(), 200);
     let bytes = page.bytes().await.expect("a page").len();

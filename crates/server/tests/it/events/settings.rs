@@ -1,15 +1,16 @@
 //! Settings that cannot work.
 
-use stanchion_testkit::{TempDir, assert_contains, assert_lacks, free_address};
+use stanchion_testkit::{assert_contains, assert_lacks, free_address};
 
-use super::shop::{SECRET, Webhook, configured};
 use crate::process::{fail, succeed};
+use crate::site::Site;
+use crate::webhook::{SECRET, Webhook};
 
 /// Checks that each configuration is refused with its message, and that no message has a secret.
 async fn assert_refused(cases: &[(&str, &str)]) {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     for (config, expected) in cases {
-        let error = fail(configured(&directory, config).args(["serve", "--check"])).await;
+        let error = fail(site.configured(config).args(["serve", "--check"])).await;
         assert_contains(&error, expected);
         assert_lacks(&error, "secret-path");
     }
@@ -91,9 +92,10 @@ async fn a_wrong_webhook_is_reported_without_its_secrets() {
 
 #[tokio::test]
 async fn a_webhook_can_come_from_the_environment() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let hook = Webhook::start().await;
-    let check = configured(&directory, "")
+    let check = site
+        .configured("")
         .env("STANCHION_WEBHOOKS__MY_SHOP__URL", &hook.url)
         .env("STANCHION_WEBHOOKS__MY_SHOP__SECRETS", SECRET);
     let shown = succeed(check.args(["serve", "--check"])).await;

@@ -6,58 +6,48 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{assert_contains, eventually, hold};
+use stanchion_testkit::{
+    assert_contains, eventually, hold, id_of, on_both_databases, small_or_large,
+};
 
-use super::shop::{Request, Shop, Webhook};
+use crate::deployment::Deployment;
 use crate::process::{DEADLINE, finish, succeed};
-use crate::server::{id_of, product_lines};
+use crate::server::product_lines;
+use crate::site::Site;
+use crate::webhook::{Request, Webhook};
 
-macro_rules! on_both {
-    ($($case:ident),*) => {$(
-        mod $case {
-            #[tokio::test]
-            async fn on_sqlite() {
-                super::$case(super::Shop::on_sqlite).await;
-            }
-
-            #[tokio::test]
-            #[ignore = "needs PostgreSQL"]
-            async fn on_postgres() {
-                super::$case(super::Shop::on_postgres).await;
-            }
-        }
-    )*};
-}
-pub(super) use on_both;
-
-on_both!(
-    changes_become_events,
-    an_outage_and_a_crash_lose_nothing_and_keep_the_order,
-    a_rejected_event_is_set_aside_and_stops_no_other,
-    more_rejected_events_than_fit_in_memory_do_not_block_the_next_one,
-    a_type_with_a_dead_backend_holds_up_no_later_event,
-    a_wrong_secret_sets_nothing_aside_and_ends_in_a_gap_after_the_retention,
-    a_receiver_can_ask_for_a_pause_that_keeps_the_cursor,
-    a_hanging_endpoint_delays_nothing_else_and_can_be_skipped,
+on_both_databases! {
+    changes_become_events
+    an_outage_and_a_crash_lose_nothing_and_keep_the_order
+    a_rejected_event_is_set_aside_and_stops_no_other
+    more_rejected_events_than_fit_in_memory_do_not_block_the_next_one
+    a_type_with_a_dead_backend_holds_up_no_later_event
+    a_wrong_secret_sets_nothing_aside_and_ends_in_a_gap_after_the_retention
+    a_receiver_can_ask_for_a_pause_that_keeps_the_cursor
+    a_hanging_endpoint_delays_nothing_else_and_can_be_skipped
     a_restored_copy_is_paused_and_then_reports_a_gap
-);
+}
 
-async fn rename(shop: &Shop, id: &str, name: &str) {
+async fn rename(shop: &Deployment, id: &str, name: &str) {
     let path = format!("/v1/products/{id}");
-    shop.ok(Method::PATCH, &path, json!({"name": name})).await;
+    shop.patch(&path, json!({"name": name})).await;
 }
 
 /// Waits until the first webhook fulfills a condition, and returns it.
-async fn webhook(shop: &Shop, condition: impl Fn(&Value) -> bool) -> Value {
+async fn webhook(shop: &Deployment, condition: impl Fn(&Value) -> bool) -> Value {
     shop.until("/v1/webhooks", |list| condition(&list["items"][0]))
         .await["items"][0]
         .clone()
 }
 
-async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
+async fn changes_become_events(site: Site) {
     let all = Webhook::start().await;
     let stock = Webhook::start().await;
-    let shop = start(&(all.section("all", "*") + &stock.section("stock", "stock.*"))).await;
+    let shop = Deployment::start(
+        site,
+        &(all.section("all", "*") + &stock.section("stock", "stock.*")),
+    )
+    .await;
     let id = shop.product("A-1").await;
     let event = all.event("product.created", &id).await;
     assert_eq!(event["specversion"], "1.0");
@@ -80,7 +70,7 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
 
     let other = shop.product("B-2").await;
     let path = format!("/v1/products/{other}");
-    shop.ok(Method::PATCH, &path, json!({"slug": "lamp"})).await;
+    shop.patch(&path, json!({"slug": "lamp"})).await;
     shop.delete(&path).await;
     let renamed = json!({"key": other, "version": 2, "slug": "lamp", "former_slug": "product-b-2"});
     assert_eq!(all.event("product.updated", &other).await["data"], renamed);
@@ -92,19 +82,14 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
     assert!(!shown.to_string().contains("secret-path"), "{shown}");
 }
 
-async fn stock_changes_its_level(shop: &Shop, all: &Webhook, stock: &Webhook) {
+async fn stock_changes_its_level(shop: &Deployment, all: &Webhook, stock: &Webhook) {
     let untracked = json!({"sku": "U-1", "name": "Gift card", "categories": ["gifts"], "track_stock": false,
         "regular_price": 1, "currency": "EUR"});
     shop.post("/v1/products", untracked).await;
     for (sku, delta) in [("U-1", 1), ("U-1", -1), ("A-1", 5)] {
         shop.adjust(sku, delta).await;
     }
-    shop.ok(
-        reqwest::Method::PATCH,
-        "/v1/stock/A-1",
-        json!({"low_stock": 2}),
-    )
-    .await;
+    shop.patch("/v1/stock/A-1", json!({"low_stock": 2})).await;
     let reserve = |quantity, ttl| json!({"lines": [{"sku": "A-1", "quantity": quantity}], "ttl_seconds": ttl});
     shop.post("/v1/reservations", reserve(4, 600)).await;
     let short = shop.post("/v1/reservations", reserve(1, 1)).await;
@@ -127,11 +112,11 @@ async fn stock_changes_its_level(shop: &Shop, all: &Webhook, stock: &Webhook) {
     stock.event("stock.short", "A-1").await;
 }
 
-async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl AsyncFn(&str) -> Shop) {
+async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(site: Site) {
     let hook = Webhook::start().await;
     // A redirect is a failure like any other.
     hook.respond(|_| Some(307));
-    let mut shop = start(&hook.section("shop", "product.*")).await;
+    let mut shop = Deployment::start(site, &hook.section("shop", "product.*")).await;
     let first = shop.product("A-1").await;
     let timestamp = |request: &Request| request.headers["webhook-timestamp"].clone();
     eventually("a retry has a new timestamp", DEADLINE, || async {
@@ -170,11 +155,11 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
     );
 }
 
-async fn a_rejected_event_is_set_aside_and_stops_no_other(start: impl AsyncFn(&str) -> Shop) {
+async fn a_rejected_event_is_set_aside_and_stops_no_other(site: Site) {
     let hook = Webhook::start().await;
     let is_rejected = |event: &Value| event["type"] == "product.updated";
     hook.respond(move |event| Some(if is_rejected(event) { 422 } else { 204 }));
-    let shop = start(&hook.section("shop", "*")).await;
+    let shop = Deployment::start(site, &hook.section("shop", "*")).await;
     let id = shop.product("A-1").await;
     rename(&shop, &id, "Lamp").await;
     shop.delete(&format!("/v1/products/{id}")).await;
@@ -193,17 +178,15 @@ async fn a_rejected_event_is_set_aside_and_stops_no_other(start: impl AsyncFn(&s
     assert_eq!(accepted, rejected.expect("a request").event);
 }
 
-async fn import(shop: &Shop, products: usize) {
+async fn import(shop: &Deployment, products: usize) {
     let import = shop.command().args(["import", "-"]);
     succeed(import.input(&product_lines(products))).await;
 }
 
-async fn more_rejected_events_than_fit_in_memory_do_not_block_the_next_one(
-    start: impl AsyncFn(&str) -> Shop,
-) {
+async fn more_rejected_events_than_fit_in_memory_do_not_block_the_next_one(site: Site) {
     let hook = Webhook::start().await;
     hook.respond(|event| Some(if event["subject"] == "P-1" { 204 } else { 400 }));
-    let shop = start(&(hook.section("shop", "*") + "window = 64")).await;
+    let shop = Deployment::start(site, &(hook.section("shop", "*") + "window = 64")).await;
     import(&shop, 2_600).await;
     shop.adjust("P-1", 1).await;
     hook.event("stock.available", "P-1").await;
@@ -211,10 +194,10 @@ async fn more_rejected_events_than_fit_in_memory_do_not_block_the_next_one(
 }
 
 /// The products never leave the window, so every stock event has to pass them.
-async fn a_type_with_a_dead_backend_holds_up_no_later_event(start: impl AsyncFn(&str) -> Shop) {
+async fn a_type_with_a_dead_backend_holds_up_no_later_event(site: Site) {
     let hook = Webhook::start().await;
     hook.respond(|event| Some(if event["subject"] == "P-1" { 204 } else { 502 }));
-    let shop = start(&hook.section("shop", "*")).await;
+    let shop = Deployment::start(site, &hook.section("shop", "*")).await;
     import(&shop, 2_600).await;
     for (change, expected) in [(1, "stock.available"), (-1, "stock.out")] {
         shop.adjust("P-1", change).await;
@@ -222,23 +205,16 @@ async fn a_type_with_a_dead_backend_holds_up_no_later_event(start: impl AsyncFn(
     }
 }
 
-async fn a_wrong_secret_sets_nothing_aside_and_ends_in_a_gap_after_the_retention(
-    start: impl AsyncFn(&str) -> Shop,
-) {
+async fn a_wrong_secret_sets_nothing_aside_and_ends_in_a_gap_after_the_retention(site: Site) {
     let hook = Webhook::start().await;
     hook.respond(|_| Some(401));
-    let shop = start(&hook.section("shop", "product.*")).await;
+    let shop = Deployment::start(site, &hook.section("shop", "product.*")).await;
     import(&shop, 10).await;
     let attempts = async || hook.requests().len() >= 40;
     eventually("all events are retried", DEADLINE, attempts).await;
     assert_eq!(webhook(&shop, |_| true).await["backlog"], 10);
 
-    let file = format!("sqlite:{}", shop.directory.path().join("shop.db").display());
-    let mut config = StoreConfig::from(
-        shop.database
-            .as_ref()
-            .map_or(&*file, |database| database.url()),
-    );
+    let mut config = StoreConfig::new(shop.site.url());
     config.feed_retention = Duration::ZERO;
     let store = Store::connect(config).await.expect("the database");
     assert!(store.prune_feed().await.expect("a shorter feed") > 0);
@@ -256,11 +232,11 @@ async fn a_wrong_secret_sets_nothing_aside_and_ends_in_a_gap_after_the_retention
     );
 }
 
-async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(start: impl AsyncFn(&str) -> Shop) {
+async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(site: Site) {
     let hook = Webhook::start().await;
     hook.respond(|_| Some(429));
     hook.ask_to_wait(120);
-    let mut shop = start(&hook.section("shop", "product.*")).await;
+    let mut shop = Deployment::start(site, &hook.section("shop", "product.*")).await;
     let first = shop.product("A").await;
     webhook(&shop, |status| {
         status["retry_at"].is_string() && status["connection"] == "failing"
@@ -311,7 +287,7 @@ async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(start: impl AsyncF
 #[tokio::test]
 async fn a_slow_response_takes_one_place_of_the_window_and_holds_up_only_its_subject() {
     let hook = Webhook::start().await;
-    let shop = Shop::on_sqlite(&(hook.section("shop", "stock.*") + "window = 3")).await;
+    let shop = Deployment::on_sqlite(&(hook.section("shop", "stock.*") + "window = 3")).await;
     import(&shop, 20).await;
     hook.respond(|event| (event["subject"] != "P-1").then_some(204));
     for number in [1].into_iter().chain(1..10) {
@@ -336,18 +312,21 @@ async fn a_slow_response_takes_one_place_of_the_window_and_holds_up_only_its_sub
     assert_eq!((hanging(), hook.requests().len()), (3, 11));
 }
 
-async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
-    start: impl AsyncFn(&str) -> Shop,
-) {
+async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(site: Site) {
     let hanging = Webhook::start().await;
     let other = Webhook::start().await;
     hanging.respond(|_| None);
-    let mut shop =
-        start(&(hanging.section("hanging", "*") + &other.section("other", "stock.*"))).await;
-    import(&shop, 10_000).await;
+    let mut shop = Deployment::start(
+        site,
+        &(hanging.section("hanging", "*") + &other.section("other", "stock.*")),
+    )
+    .await;
+    // More than a webhook keeps in memory. The large form also reaches the limit up to which the backlog is counted.
+    let (products, backlog) = small_or_large((2_600, 2_602), (10_000, 10_000));
+    import(&shop, products).await;
     shop.adjust("P-1", 1).await;
     other.event("stock.available", "P-1").await;
-    webhook(&shop, |status| status["backlog"] == 10_000).await;
+    webhook(&shop, |status| status["backlog"] == backlog).await;
     shop.server.running.interrupt();
     let exit = shop.running.wait(Duration::from_secs(12)).await;
     assert!(exit.success(), "a request hangs for 15 s");
@@ -363,9 +342,9 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
     webhook(&shop, |status| status["backlog"] == 0).await;
 }
 
-async fn a_restored_copy_is_paused_and_then_reports_a_gap(start: impl AsyncFn(&str) -> Shop) {
+async fn a_restored_copy_is_paused_and_then_reports_a_gap(site: Site) {
     let hook = Webhook::start().await;
-    let mut shop = start(&hook.section("shop", "product.*")).await;
+    let mut shop = Deployment::start(site, &hook.section("shop", "product.*")).await;
     let typo = "/v1/switches/webhook.shpo";
     let off = json!({"enabled": false});
     assert_eq!(shop.call(Method::PUT, typo, &off).await.0, 404);

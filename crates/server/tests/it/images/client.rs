@@ -10,26 +10,24 @@ use stanchion_jobs::Jobs;
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_media::demo::product_image;
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Process, TempDir, eventually};
+use stanchion_testkit::{Fetch as _, Process, eventually, small_or_large};
 
 use super::samples::{exif, jpeg_with, scene};
-use crate::process::{Arguments as _, DEADLINE, new_key, stanchion};
-use crate::server::{Fetch as _, Server, serve};
+use crate::deployment::Deployment;
+use crate::process::{Arguments as _, DEADLINE, stanchion};
+use crate::site::Site;
 use crate::work::work;
 
 /// Media type of the bodies that [`form`] returns.
 pub(super) const FORM: &str = "multipart/form-data; boundary=border";
 
-pub(super) struct ImagesClient {
-    pub(super) server: Server,
-    directory: TempDir,
-}
+pub(super) struct ImagesClient(Deployment);
 
 impl Deref for ImagesClient {
-    type Target = Server;
+    type Target = Deployment;
 
-    fn deref(&self) -> &Server {
-        &self.server
+    fn deref(&self) -> &Deployment {
+        &self.0
     }
 }
 
@@ -38,13 +36,11 @@ impl ImagesClient {
         Self::with(|process| process).await
     }
 
-    /// Starts the server and creates a key, both with a changed configuration.
-    pub(super) async fn with(change: impl Fn(Process) -> Process) -> Self {
-        let directory = TempDir::new().expect("a directory");
-        let mut server = Server::start(change(Self::quick(serve(directory.path())))).await;
-        let scopes = "catalog:read,catalog:write,jobs:admin,jobs:enqueue,jobs:work";
-        server.key = new_key(change(stanchion(directory.path())), scopes).await;
-        Self { server, directory }
+    /// Starts the server with a changed configuration.
+    pub(super) async fn with(change: impl FnOnce(Process) -> Process) -> Self {
+        let site = Site::on_sqlite().await;
+        let command = change(Self::quick(site.command(&[])));
+        Self(Deployment::run(command, site).await)
     }
 
     /// Starts the server with one environment variable.
@@ -54,7 +50,7 @@ impl ImagesClient {
 
     /// Returns the command of a supervisor whose workers render the images of this server.
     pub(super) fn work(&self) -> Process {
-        Self::quick(work(self.directory.path()))
+        Self::quick(work(self.site.path()))
     }
 
     /// Sets short intervals, so that a process soon deletes files and retries the jobs of dead workers.
@@ -68,58 +64,45 @@ impl ImagesClient {
 
     /// Returns a command that uses another database with the images of this server.
     pub(super) fn with_database(&self, url: &str, arguments: &[&str]) -> Process {
-        let process = Self::quick(stanchion(self.directory.path()));
+        let process = Self::quick(stanchion(self.site.path()));
         process.on_database(url).args(arguments)
     }
 
     /// Copies the database of this server to the file `name`.
     pub(super) fn copy_database(&self, name: &str) {
-        let database = rusqlite::Connection::open(self.directory.path().join("shop.db"));
-        let copy = self.directory.path().join(name).display().to_string();
-        let copied = database
-            .expect("a database")
-            .execute("VACUUM INTO ?1", [copy]);
+        let copy = self.site.path().join(name).display().to_string();
+        let copied = self.site.connect().execute("VACUUM INTO ?1", [copy]);
         copied.expect("a copy");
     }
 
     /// Ends the time in which deleted products can be restored. The server looks for those when it starts, and then every hour.
     pub(super) async fn expire_deleted_products(&mut self) {
-        let database = rusqlite::Connection::open(self.directory.path().join("shop.db"));
         let expire = "UPDATE stanchion_catalog_products SET deleted_at_us = 0 WHERE deleted_at_us IS NOT NULL";
-        database
-            .expect("a database")
-            .execute(expire, [])
-            .expect(expire);
+        self.site.connect().execute(expire, []).expect(expire);
         self.restart().await;
     }
 
     /// Ends the time in which deleted images can be restored, by clearing the time in the ids of their records.
     pub(super) fn expire_deleted_images(&self) {
-        let database = rusqlite::Connection::open(self.directory.path().join("shop.db"));
         let expire = "BEGIN IMMEDIATE;
             UPDATE stanchion_store_object_references SET owner = unhex('000000000000' || substr(hex(owner), 13))
             WHERE owner IN (SELECT id FROM stanchion_catalog_deleted_images);
             UPDATE stanchion_catalog_deleted_images SET id = unhex('000000000000' || substr(hex(id), 13));
             COMMIT";
-        database
-            .expect("a database")
-            .execute_batch(expire)
-            .expect(expire);
+        self.site.connect().execute_batch(expire).expect(expire);
     }
 
-    /// Starts the server again in the same directory.
+    /// Starts the server again in the same directory, without the changes of its configuration.
     pub(super) async fn restart(&mut self) {
-        let key = self.key.clone();
-        self.server = Server::start(Self::quick(serve(self.directory.path()))).await;
-        self.server.key = key;
-    }
-
-    pub(super) async fn send(&self, method: Method, path: &str) -> Response {
-        self.request(method, path).fetch().await
+        self.0.server = self.serve(Self::quick(self.site.command(&[]))).await;
     }
 
     pub(super) async fn is_gone(&self, path: &str) {
-        assert_eq!(self.send(Method::GET, path).await.status(), 404, "{path}");
+        assert_eq!(
+            self.request(Method::GET, path).status().await,
+            404,
+            "{path}"
+        );
     }
 
     /// Sends an upload with these bytes as its body.
@@ -145,8 +128,8 @@ impl ImagesClient {
 
     /// Opens the job queue directly, because the API keeps callers away from the jobs of images.
     pub(super) async fn jobs(&self) -> Jobs {
-        let url = format!("sqlite:{}", self.directory.path().join("shop.db").display());
-        let store = Store::open(StoreConfig::new(&url), Clock::system(), Entropy::system()).await;
+        let config = StoreConfig::new(self.site.url());
+        let store = Store::open(config, Clock::system(), Entropy::system()).await;
         let job_store = stanchion_jobs::open(&store.expect("a database"));
         Jobs::new(job_store, Ids::new(Clock::system(), Entropy::system()))
     }
@@ -184,7 +167,7 @@ impl ImagesClient {
     /// Downloads a rendition without a key: completely, in part, and with a cached copy.
     pub(super) async fn assert_served(&self, rendition: &Value) {
         let url = rendition["url"].as_str().expect("a URL");
-        let get = || self.server.anonymous(Method::GET, url);
+        let get = || self.server.visit(url);
         let whole = get().fetch().await;
         assert_eq!(whole.status(), StatusCode::OK, "{rendition}");
         let headers = whole.headers().clone();
@@ -225,14 +208,14 @@ impl ImagesClient {
 
     /// Returns the files in the object store, without those that describe its owner.
     pub(super) fn stored(&self) -> Vec<PathBuf> {
-        let mut files = files(&self.directory.path().join("media"));
+        let mut files = files(&self.site.path().join("media"));
         files.retain(|file| !file.ends_with("OWNER") && !file.ends_with("HEARTBEAT"));
         files
     }
 
     /// Returns the files in the working directory.
     pub(super) fn temporary_files(&self) -> Vec<PathBuf> {
-        files(&self.directory.path().join("work"))
+        files(&self.site.path().join("work"))
     }
 
     pub(super) fn assert_no_temporary_files(&self) {
@@ -253,7 +236,7 @@ pub(super) fn in_cloud(process: Process, url: String, settings: Vec<(String, Str
     process.env("STANCHION_MEDIA__STORE", url).envs(settings)
 }
 
-/// Returns a generated JPEG image.
+/// Returns a drawing of 800 × 600 pixels, for a test that depends on its size.
 pub(super) fn lamp(seed: u64) -> Vec<u8> {
     product_image(seed).expect("an image")
 }
@@ -278,9 +261,9 @@ pub(super) fn form(parts: &[(&str, &[u8])]) -> Vec<u8> {
 
 /// Returns images with all eight orientations, each with whether its upright form is wider than high.
 ///
-/// They are from the data set, or generated with a changed tag.
+/// They are generated with a changed tag. The large form takes them from the data set if there is one.
 pub(super) fn oriented() -> Vec<(Vec<u8>, bool)> {
-    let directory = std::env::var_os("STANCHION_DATA").map(PathBuf::from);
+    let directory = small_or_large(None, std::env::var_os("STANCHION_DATA")).map(PathBuf::from);
     let directory = directory.map(|data| data.join("images/exif-orientation"));
     if let Some(directory) = directory.filter(|directory| directory.is_dir()) {
         eprintln!("images: {}", directory.display());
@@ -290,8 +273,9 @@ pub(super) fn oriented() -> Vec<(Vec<u8>, bool)> {
             .collect();
     }
     eprintln!("images: generated");
+    let (width, height) = small_or_large((280, 210), (800, 600));
     let image = |tag| {
-        jpeg_with(&scene(800, 600), 800, 600, |encoder| {
+        jpeg_with(&scene(width, height), width, height, |encoder| {
             encoder.add_exif_metadata(&exif(tag)).expect("metadata");
         })
     };

@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use stanchion_testkit::{assert_contains, hold};
+use stanchion_testkit::{Fetch as _, assert_contains, hold};
 
-use super::client::{ImagesClient, image_id, lamp};
+use super::client::{ImagesClient, image_id};
 use crate::process::{fail, succeed};
-use crate::server::{Fetch as _, Server};
+use crate::server::{Server, photo};
 
 #[tokio::test]
 async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
     let client = ImagesClient::open().await;
     let product = client.product("A-1").await;
-    let taken = client.upload(&product, lamp(1)).await;
+    let taken = client.upload(&product, photo(1)).await;
     let image = image_id(&taken);
     let ready = client.rendered(image, 6).await;
     let stored = client.stored().len();
@@ -23,7 +23,7 @@ async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
     let line = copy.logs("unused images are not deleted").await;
     assert_contains(&line, "stanchion media adopt");
     let path = format!("/v1/images/{image}");
-    let delete = copy.with(&client.key, reqwest::Method::DELETE, &path);
+    let delete = copy.request_as(&client.key, reqwest::Method::DELETE, &path);
     assert_eq!(delete.header("if-match", "*").fetch().await.status(), 204);
     let adopt = || client.with_database("sqlite:copy.db", &["media", "adopt"]);
     let refusal = fail(adopt()).await;
@@ -52,7 +52,7 @@ async fn a_server_that_deletes_no_images_owns_its_store_too() {
 async fn a_process_with_another_image_store_does_not_start() {
     let client = ImagesClient::open().await;
     let product = client.product("A-1").await;
-    client.upload(&product, lamp(1)).await;
+    client.upload(&product, photo(1)).await;
     let elsewhere = |arguments: &[&str]| {
         let process = client.with_database("sqlite:shop.db", arguments);
         process.env("STANCHION_MEDIA__STORE", "file:elsewhere")

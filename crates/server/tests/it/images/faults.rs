@@ -8,13 +8,21 @@ use serde_json::{Value, json};
 use stanchion_images::{QUEUE, RenderImage};
 use stanchion_jobs::backend::{Claim, Holder, Quota};
 use stanchion_jobs::{LeaseId, Outcome, Priority, Settlement};
-use stanchion_testkit::{Process, S3, eventually};
+use stanchion_testkit::{Process, S3, eventually, small_or_large};
 
-use super::client::{ImagesClient, image_id, in_cloud, lamp};
+use super::client::{ImagesClient, image_id, in_cloud};
+use super::samples::empty_scans;
 use crate::process::{DEADLINE, succeed};
+use crate::server::photo;
 
 /// Returns an image that takes some seconds to render.
 fn large(seed: u8) -> Vec<u8> {
+    // The small form has as many pixels, but the test need not encode them.
+    let create: fn(u8) -> Vec<u8> = small_or_large(|_| empty_scans(5_000, 3, &[[3, 0, 0]]), noise);
+    create(seed)
+}
+
+fn noise(seed: u8) -> Vec<u8> {
     let width = 6_000_u16;
     let height = 4_000_u16;
     let length = usize::from(width) * usize::from(height) * 3;
@@ -126,7 +134,7 @@ async fn an_image_that_crashes_two_processes_is_quarantined() {
     assert_eq!(dead["reason"], "poison", "{dead}");
     assert_eq!(dead["attempts"][0]["reason"], "crash", "{dead}");
     client.image_is(image, "failed").await;
-    let good = client.upload(&product, lamp(6)).await;
+    let good = client.upload(&product, photo(6)).await;
     client.rendered(image_id(&good), 3).await;
     // The image is valid, so it is rendered when its job is requeued.
     let poison = json!({"filter": {"queue": "renditions", "reason": "poison"}});
@@ -139,7 +147,7 @@ async fn an_image_that_crashes_two_processes_is_quarantined() {
 async fn an_image_fails_if_its_job_is_completed_without_rendering() {
     let client = ImagesClient::with_setting("STANCHION_JOBS__EMBEDDED_WORKER", "false").await;
     let product = client.product("A-1").await;
-    let taken = client.upload(&product, lamp(7)).await;
+    let taken = client.upload(&product, photo(7)).await;
     let image = image_id(&taken);
     let jobs = client.jobs().await;
     let holder = Holder {
@@ -179,7 +187,7 @@ async fn an_upload_gets_503_and_leaves_no_file_if_s3_is_unreachable() {
     let client = ImagesClient::with(on_s3).await;
     let product = client.product("A-1").await;
     drop(cloud);
-    let rejected = client.send_image(&product, lamp(8)).await;
+    let rejected = client.send_image(&product, photo(8)).await;
     assert_eq!(rejected.status(), StatusCode::SERVICE_UNAVAILABLE);
     let problem: Value = rejected.json().await.expect("JSON");
     assert_eq!(problem["type"], "/problems/unavailable", "{problem}");
@@ -205,7 +213,7 @@ async fn a_job_cannot_render_another_original_or_size_or_a_deleted_image() {
     let deleted = client.product("A-2").await;
     let mut waiting = Vec::new();
     for (product, seed) in [(&kept, 9), (&deleted, 10)] {
-        let taken = client.upload(product, lamp(seed)).await;
+        let taken = client.upload(product, photo(seed)).await;
         waiting.push(client.job_of(&taken).await);
     }
     let [mut forged, gone] = [0, 1].map(|index: usize| waiting[index]["args"].clone());

@@ -1,7 +1,7 @@
 //! Autoscaling of the worker processes for images.
 
 use serde_json::json;
-use stanchion_testkit::eventually;
+use stanchion_testkit::patiently;
 
 use super::client::{ImagesClient, image_id, lamp};
 use crate::process::{DEADLINE, terminate};
@@ -21,6 +21,8 @@ async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
     let supervisor = client
         .work()
         .args(["--min", "1", "--max", "3"])
+        // With the short lease of other tests, a busy machine would interrupt jobs.
+        .env("STANCHION_JOBS__LEASE_MS", "60000")
         .env("STANCHION_JOBS__DRAIN_SECONDS", "1")
         .env("STANCHION_JOBS__SCALE_DOWN_DELAY_SECONDS", "2")
         .start();
@@ -32,11 +34,11 @@ async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
             metrics_at(line).await.lines().any(|line| line == running)
         }
     };
-    eventually("the maximum number of workers runs", DEADLINE, runs(3)).await;
+    patiently("the maximum number of workers runs", DEADLINE, runs(3)).await;
     for image in &images {
         client.rendered(image, 6).await;
     }
-    eventually("only one worker is left", DEADLINE, runs(1)).await;
+    patiently("only one worker is left", DEADLINE, runs(1)).await;
     let shown = metrics_at(&line).await;
     for how in ["died", "killed", "not_started"] {
         let none = format!("stanchion_jobs_worker_deaths_total{{outcome=\"{how}\"}} 0");

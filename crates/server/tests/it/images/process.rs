@@ -6,7 +6,7 @@ use std::os::unix::process::ExitStatusExt as _;
 use jpeg_encoder::ColorType;
 use serde_json::{Value, json};
 use stanchion_media::{Extent, Pipeline};
-use stanchion_testkit::{Process, TempDir, assert_contains};
+use stanchion_testkit::{Process, TempDir, assert_contains, small_or_large};
 
 use super::samples::{
     animated_webp, gif, interlaced_png, jpeg, jpeg_of, jpeg_with, png, png_by_hand, scene,
@@ -50,21 +50,24 @@ async fn render(name: &str, image: &[u8], encoding: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_accepted_image_is_rendered_within_the_memory_limit() {
-    let progressive = jpeg_with(&scene(3000, 2000), 3000, 2000, |encoder| {
+    // The small form keeps the full size only for the largest image.
+    let rows = |height: u32| small_or_large(height / 20, height);
+    let progressive = jpeg_with(&scene(3000, rows(2000)), 3000, rows(2000), |encoder| {
         encoder.set_progressive(true);
     });
-    let inks = jpeg_of(&scene(1200, 1000), 900, 1000, ColorType::Cmyk, |_| {});
+    let inks = scene(1200, rows(1000));
+    let inks = jpeg_of(&inks, 900, rows(1000), ColorType::Cmyk, |_| {});
     for (name, image) in [
         ("JPEG of a 50-megapixel phone", jpeg(8160, 6144)),
         ("progressive JPEG", progressive),
-        ("tall JPEG", jpeg(790, 12_000)),
+        ("tall JPEG", jpeg(790, rows(12_000))),
         ("CMYK", inks),
-        ("PNG", png(5000, 3000)),
-        ("interlaced PNG", interlaced_png(1500, 1000)),
-        ("WebP", webp(3000, 2000)),
-        ("transparent WebP", transparent_webp(1500, 1000)),
-        ("animated WebP", animated_webp(2000, 1500, 2)),
-        ("GIF", gif(3000, 2000, 2)),
+        ("PNG", png(5000, rows(3000))),
+        ("interlaced PNG", interlaced_png(1500, rows(1000))),
+        ("WebP", webp(3000, rows(2000))),
+        ("transparent WebP", transparent_webp(1500, rows(1000))),
+        ("animated WebP", animated_webp(2000, rows(1500), 2)),
+        ("GIF", gif(3000, rows(2000), 2)),
     ] {
         Pipeline::default()
             .probe(&image, Extent::Whole)

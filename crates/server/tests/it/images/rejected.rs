@@ -3,10 +3,11 @@
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use stanchion_testkit::Fetch as _;
 
 use super::client::{FORM, ImagesClient, form, image_id, lamp};
 use super::samples::{png_by_hand, zlib};
-use crate::server::Fetch as _;
+use crate::server::photo;
 
 /// Returns a PNG with fewer rows than its header declares.
 fn png_with_missing_rows() -> Vec<u8> {
@@ -89,9 +90,9 @@ async fn a_request_without_an_image_is_rejected() {
 async fn the_number_of_images_of_a_product_is_limited() {
     let client = ImagesClient::with_setting("STANCHION_MEDIA__MAX_PER_PRODUCT", "1").await;
     let product = client.product("A-1").await;
-    let first = lamp(1);
+    let first = photo(1);
     let taken = client.upload(&product, first.clone()).await;
-    let more = client.send_image(&product, lamp(2)).await;
+    let more = client.send_image(&product, photo(2)).await;
     assert_eq!(more.status(), StatusCode::CONFLICT);
     let problem: Value = more.json().await.expect("JSON");
     assert_eq!(problem["type"], "/problems/too-many-images");
@@ -106,7 +107,7 @@ async fn the_number_of_images_of_a_product_is_limited() {
 async fn only_renditions_can_be_downloaded() {
     let client = ImagesClient::open().await;
     let product = client.product("A-1").await;
-    let taken = client.upload(&product, lamp(4)).await;
+    let taken = client.upload(&product, photo(4)).await;
     let ready = client.rendered(image_id(&taken), 3).await;
     let files = client.stored();
     let names = files.iter().filter_map(|path| path.file_name()?.to_str());
@@ -159,7 +160,7 @@ async fn an_image_that_cannot_be_rendered_fails_and_can_be_retried() {
     let discarded = client.get(&format!("/v1/images/{image}")).await;
     assert_eq!(discarded["failure"], reason);
     // Other images are not affected.
-    let good = client.upload(&product, lamp(5)).await;
+    let good = client.upload(&product, photo(5)).await;
     client.rendered(image_id(&good), 6).await;
     client.assert_no_temporary_files();
 }

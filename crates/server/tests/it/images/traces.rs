@@ -1,12 +1,12 @@
 //! The trace of an image.
 
 use prost::Message;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, eventually};
 
-use super::client::{ImagesClient, image_id, lamp};
+use super::client::{ImagesClient, image_id};
 use crate::observed::{PARENT, TRACE};
 use crate::process::DEADLINE;
-use crate::server::Fetch as _;
+use crate::server::photo;
 use crate::spans::{bodies, collector};
 
 /// A request with spans. Only the needed fields of OTLP are declared.
@@ -46,7 +46,7 @@ async fn the_trace_of_an_upload_contains_the_rendering_of_all_encodings() {
     let request = request
         .header("content-type", "image/jpeg")
         .header("traceparent", format!("00-{TRACE}-{PARENT}-01"))
-        .body(lamp(7));
+        .body(photo(7));
     let taken: serde_json::Value = request.read_json().await;
     client.rendered(image_id(&taken), 6).await;
     client.server.stop().await;

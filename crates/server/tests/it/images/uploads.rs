@@ -4,12 +4,11 @@ use futures_util::{StreamExt as _, stream};
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Body, Method};
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{Fetch as _, eventually};
 
 use super::client::{FORM, ImagesClient, form, image_id};
 use super::samples::{empty_scans, exif, jpeg, jpeg_with, png, png_by_hand, scene, zlib};
 use crate::process::DEADLINE;
-use crate::server::Fetch as _;
 
 #[tokio::test]
 async fn the_whole_file_decides_about_an_upload() {

@@ -4,11 +4,12 @@
 mod messages;
 mod webhooks;
 
-use stanchion_testkit::{Process, TempDir, in_repository};
+use std::path::Path;
+
+use stanchion_testkit::{Process, in_repository};
 
 /// Returns Node.js with a copy of an example, because a module finds its packages only in the directories above it.
-fn node(directory: &TempDir, example: &str) -> Process {
-    let directory = directory.path();
+fn node(directory: &Path, example: &str) -> Process {
     if !directory.join(example).exists() {
         let packages = std::env::var_os("STANCHION_NODE_MODULES");
         let packages = packages.expect("`cargo xtask test --slow` installs the packages");

@@ -12,8 +12,7 @@ async fn the_example_copies_all_products_and_follows_their_changes() {
     let site = Site::new();
     site.succeed(&["migrate"]).await;
     let key = new_key(stanchion(site.path()), "catalog:write,changes:read").await;
-    let mut server = Server::start(site.serve()).await;
-    server.key.clone_from(&key);
+    let server = Server::start(site.serve()).await.using(&key);
     let first = server.product("FIRST").await;
     let mirror = Process::new("python")
         .arg(in_repository("docs/examples/changes/mirror.py"))

@@ -2,14 +2,16 @@
 
 use std::process::Command;
 
-use stanchion_testkit::{Postgres, TempDir, in_repository};
+use stanchion_testkit::{Postgres, in_repository};
 
 use super::run;
-use crate::server::{Server, serve};
+use crate::server::Server;
+use crate::site::Site;
 
 async fn assert_passes_its_scenarios(suite: &str, variables: &[(&str, &str)]) {
-    let directory = TempDir::new().expect("a directory");
-    let process = serve(directory.path())
+    let site = Site::on_sqlite().await;
+    let process = site
+        .serve()
         // The scenarios count requests, so the server must not add refusals of its own when the machine stalls.
         .env("STANCHION_GUARD__ADAPTIVE", "false")
         .env("STANCHION_SERVER__CORS_ORIGINS", r#"["*"]"#)

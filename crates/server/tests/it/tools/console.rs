@@ -8,14 +8,14 @@ use std::process::Command;
 use std::time::Duration;
 
 use serde_json::json;
-use stanchion_testkit::{Process, Running, SqliteFile, TempDir, free_port, in_repository};
+use stanchion_testkit::{Process, Running, TempDir, free_port, in_repository};
 
 use super::{backdate_variants, run};
-use crate::events::shop::{SECRET, Webhook};
 use crate::first_owner::{in_a_terminal, link_of};
 use crate::process::{Arguments as _, stanchion, succeed};
-use crate::server::{Server, serve};
+use crate::server::Server;
 use crate::site::Site;
+use crate::webhook::{SECRET, Webhook};
 
 /// Timeout for a whole journey. Each of its steps has a shorter one, whose error names the step.
 const JOURNEY: Duration = Duration::from_mins(9);
@@ -60,9 +60,10 @@ fn node_modules() -> OsString {
 
 /// Runs a journey on an empty database, with a webhook and an OTLP receiver.
 async fn on_empty_server(journey: &str) {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::on_sqlite().await;
     let pager = Webhook::start().await;
-    let process = serve(directory.path())
+    let process = site
+        .serve()
         .env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0")
         .env("STANCHION_EVENTS__ALLOWED_NETWORKS", "127.0.0.1/32")
         .env("STANCHION_WEBHOOKS__PAGER__URL", &pager.url)
@@ -75,34 +76,32 @@ async fn on_empty_server(journey: &str) {
 
 /// Runs a journey on an empty database. Other test servers apply no limits to their routes.
 async fn with_limits_on_routes(journey: &str) {
-    let directory = TempDir::new().expect("a directory");
-    let process = serve(directory.path()).env("STANCHION_LIMITER__ENABLED", "true");
+    let site = Site::on_sqlite().await;
+    let process = site.serve().env("STANCHION_LIMITER__ENABLED", "true");
     let server = Server::with_key(process).await;
     Visit::start(journey, server, "").finish().await;
 }
 
 /// Runs a journey on an empty database, with the address of a storefront.
 async fn with_a_storefront(journey: &str) {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::on_sqlite().await;
     let url = "https://shop.example/p/{slug}";
-    let process = serve(directory.path()).env("STANCHION_CATALOG__PRODUCT_URL", url);
+    let process = site.serve().env("STANCHION_CATALOG__PRODUCT_URL", url);
     let server = Server::with_key(process).await;
     Visit::start(journey, server, "").finish().await;
 }
 
 /// Runs a journey in which the first session is an hour old as soon as it begins.
 async fn with_an_old_session(journey: &str) {
-    let directory = TempDir::new().expect("a directory");
-    let file = SqliteFile::temporary();
-    let process = serve(directory.path()).env("STANCHION_DATABASE__URL", file.url());
-    let server = Server::with_key(process).await;
-    file.execute(
+    let site = Site::on_sqlite().await;
+    let server = Server::with_key(site.serve()).await;
+    site.execute(
         "CREATE TABLE began (id BLOB);
         CREATE TRIGGER age AFTER INSERT ON stanchion_web_sessions WHEN NOT EXISTS (SELECT 1 FROM began) BEGIN
             INSERT INTO began VALUES (NEW.id);
             UPDATE stanchion_web_sessions SET created_at_us = created_at_us - 3600000000;
-        END",
-    );
+         END",
+    ).await;
     Visit::start(journey, server, "").finish().await;
 }
 
@@ -110,13 +109,13 @@ async fn with_an_old_session(journey: &str) {
 async fn with_a_provider(journey: &str, passwords: bool) {
     const GROUPS: &str =
         r#"[{name = "shop-admins", role = "owner"}, {name = "shop-editors", role = "editor"}]"#;
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::on_sqlite().await;
     let address = format!("127.0.0.1:{}", free_port());
     // Another host name makes the provider another site.
     let issuer = format!("http://localhost:{}", free_port());
     let client_secret = "a secret that needs escaping: 100% + ~";
     let command = || {
-        stanchion(directory.path()).envs([
+        stanchion(site.path()).envs([
             ("STANCHION_AUTH__PASSWORDS", &*passwords.to_string()),
             ("STANCHION_OIDC__ISSUER", &issuer),
             ("STANCHION_OIDC__CLIENT_ID", "stanchion"),
@@ -154,16 +153,16 @@ async fn on_new_shop(journey: &str) {
 }
 
 async fn on_demo(journey: &str) {
-    let directory = TempDir::new().expect("a directory");
-    let process = serve(directory.path())
-        .arg("--demo")
+    let site = Site::on_sqlite().await;
+    let process = site
+        .serve()
         // The journeys run drills, in which the timeouts bound the queues and thus the time until the latency has recovered.
         .with_default_timeouts()
         // The server rejects the demo images, because their rendering would disturb the baseline.
         .env("STANCHION_MEDIA__MAX_PIXELS", "1")
         // The binary is not optimized, and shares the machine.
         .env("STANCHION_INCIDENT__MIN_SHIFT_MS", "100");
-    let server = Server::start_demo(process).await;
+    let server = Server::demo(process).await;
     Visit::start(journey, server, "").finish().await;
 }
 
@@ -252,9 +251,9 @@ journeys! {
 #[tokio::test]
 #[ignore = "needs Chromium and Playwright"]
 async fn a_stopped_server_is_reported_until_it_is_back() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::on_sqlite().await;
     let address = format!("127.0.0.1:{}", free_port());
-    let process = || stanchion(directory.path()).args(["serve", "--listen", &address]);
+    let process = || stanchion(site.path()).args(["serve", "--listen", &address]);
     let mut visit = Visit::start("outage", Server::with_key(process()).await, "");
     let request = visit.browser.wait_for_line("start the server", JOURNEY);
     request.await;
@@ -265,11 +264,11 @@ async fn a_stopped_server_is_reported_until_it_is_back() {
 #[tokio::test]
 #[ignore = "needs Chromium and Playwright"]
 async fn a_sale_that_is_no_reduction_gets_a_warning() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::with_key(serve(directory.path())).await;
+    let site = Site::on_sqlite().await;
+    let server = Server::with_key(site.serve()).await;
     let lamp = json!({"sku": "LAMP", "name": "Lamp", "status": "active", "regular_price": 10_000, "currency": "EUR"});
     server.post("/v1/products", lamp).await;
-    backdate_variants(directory.path());
+    backdate_variants(site.path());
     Visit::start("priorPrice", server, "").finish().await;
 }
 

@@ -101,7 +101,7 @@ fn variables(container: &Value) -> Vec<(String, String)> {
 
 /// A database and local directories in place of a cluster. The empty directory `root` is the working directory of all containers.
 async fn cluster() -> Site {
-    let site = Site::on_postgres().await;
+    let site = Site::on_empty_postgres().await;
     std::fs::create_dir(site.path().join("root")).expect("a directory");
     site.write("database-url", site.postgres().url());
     site.write("auth-secret", "0123456789abcdef".repeat(4));

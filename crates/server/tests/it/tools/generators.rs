@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde_json::json;
-use stanchion_testkit::{Process, Running, TempDir, assert_lacks, in_repository};
+use stanchion_testkit::{Process, Running, assert_lacks, id_of, in_repository};
 
-use crate::process::directory_with_database;
-use crate::server::{Server, id_of, serve};
+use crate::deployment::Deployment;
+use crate::site::Site;
 
 /// Timeout for a step. The first build downloads libraries.
 const BUILD: Duration = Duration::from_mins(10);
@@ -27,8 +27,7 @@ const EXPECTED: &str = "created TENT-1\npatched 12900 EUR\nlisted 1\nlisted 0\nr
 
 /// A directory with the document of a running server.
 struct Project {
-    server: Server,
-    directory: TempDir,
+    server: Deployment,
 }
 
 fn installed(variable: &str) -> PathBuf {
@@ -57,15 +56,15 @@ fn import_all(directory: &str, package: &str) -> Process {
 impl Project {
     /// Creates a project whose server has these environment variables.
     async fn new(settings: &[(&str, &str)]) -> Self {
-        let directory = directory_with_database().await;
-        let process = serve(directory.path()).envs(settings.iter().copied());
-        let server = Server::with_key(process).await;
+        let site = Site::on_sqlite().await;
+        let command = site.command(&[]).envs(settings.iter().copied());
+        let server = Deployment::run(command, site).await;
         let document = server.text("/openapi.json").await;
-        std::fs::write(directory.path().join("openapi.json"), document).expect("a file");
+        server.site.write("openapi.json", document);
         let configuration = in_repository("docs/examples/clients/openapi-generator.yaml");
-        let copy = directory.path().join("openapi-generator.yaml");
+        let copy = server.site.path().join("openapi-generator.yaml");
         std::fs::copy(configuration, copy).expect("a file");
-        Self { server, directory }
+        Self { server }
     }
 
     /// Runs OpenAPI Generator.
@@ -92,7 +91,7 @@ impl Project {
 
     fn start(&self, process: Process) -> Running {
         process
-            .cwd(self.directory.path())
+            .cwd(self.server.site.path())
             .env("JAVA_TOOL_OPTIONS", JAVA_OPTIONS)
             .start()
     }

@@ -10,8 +10,9 @@ use stanchion_testkit::{Certificate, Process, Running, eventually, free_port, ht
 use tokio_util::task::TaskTracker;
 
 use crate::alerts::read;
-use crate::process::{DEADLINE, directory_with_database, new_key, stanchion, terminate};
+use crate::process::{DEADLINE, new_key, stanchion, terminate};
 use crate::server::{Server, product};
+use crate::site::Site;
 
 const CLIENTS: usize = 4;
 /// Shortest time between two requests of a client.
@@ -120,8 +121,8 @@ impl Load {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs HAProxy"]
 async fn a_rolling_restart_behind_haproxy_fails_no_request() {
-    let directory = directory_with_database().await;
-    let directory = directory.path();
+    let site = Site::on_sqlite().await;
+    let directory = site.path();
     let key = new_key(stanchion(directory), "catalog:write").await;
     let certificate = Certificate::for_loopback();
     let ports = [free_port(), free_port()];

@@ -17,9 +17,9 @@ const SEED: &str = "20261124";
 async fn generated_requests_get_documented_statuses_and_no_5xx() {
     let site = Site::new();
     // Claims would otherwise wait for jobs until their timeout.
-    let process = site.serve().arg("--demo");
+    let process = site.serve();
     let process = process.env("STANCHION_JOBS__CLAIM_WAIT_MS", "50");
-    let server = Server::start_demo(process).await;
+    let server = Server::demo(process).await;
     // The routes of single keys could revoke the key of this test. Switches come last, because they cause 503 on other routes.
     let others = "--exclude-path-regex=^/v1/(keys/|mitigations/|switches/|drill)";
     let switches = "--include-path-regex=^/v1/(mitigations/|switches/|drill)";

@@ -20,7 +20,7 @@ pub(super) fn blocks(language: &str) -> Vec<String> {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_commands_of_the_p95_chapter_find_a_trace_and_repair_the_incident() {
-    let site = Site::on_postgres().await.migrated().await;
+    let site = Site::on_postgres().await;
     let process = site.serve().env("STANCHION_TELEMETRY__LOG", "json");
     // At this level every request is logged, so the test does not need a slow one.
     let process = process.env("STANCHION_TELEMETRY__LEVEL", "info,stanchion_web=debug");

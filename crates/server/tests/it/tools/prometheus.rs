@@ -7,12 +7,13 @@ use stanchion_incident::Value::Gauge;
 use stanchion_incident::ingest::prometheus::{Metrics, RangeSeries, queries};
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_testkit::{
-    Process, Running, assert_contains, assert_lacks, eventually, free_address, http_client,
+    Fetch as _, Process, Running, assert_contains, assert_lacks, eventually, free_address,
+    http_client,
 };
 
 use crate::incidents::{PROTOBUF, Receiver, shift};
 use crate::process::{DEADLINE, fail, new_key, succeed};
-use crate::server::{Fetch as _, status};
+use crate::server::status;
 use crate::site::Site;
 
 const START: i64 = 1_700_000_000;

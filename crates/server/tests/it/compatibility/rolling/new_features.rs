@@ -6,12 +6,12 @@ use std::path::Path;
 
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
-use stanchion_testkit::in_repository;
+use stanchion_testkit::{Fetch as _, id_of, in_repository};
 
 use super::super::script::{self, Variables};
-use super::super::shop::Shop;
+use super::super::shop::SampleShop;
 use crate::process::{new_key, succeed};
-use crate::server::{Fetch as _, Server, id_of, status};
+use crate::server::{Server, status};
 
 const MANAGER: &str = "max@shop.example";
 const PASSWORD: &str = "tulip gravel ferry";
@@ -19,7 +19,7 @@ const WHOLESALE_PRICE: u32 = 7_654_321;
 
 /// The ids and credentials that the new release has handed out.
 pub(super) struct NewFeatures<'a> {
-    shop: &'a Shop,
+    shop: &'a SampleShop,
     variables: Variables,
     /// An API key with the new scope for private markets.
     wholesale_key: String,
@@ -28,7 +28,7 @@ pub(super) struct NewFeatures<'a> {
 
 impl<'a> NewFeatures<'a> {
     /// Uses the features on a server that runs the binary `new`.
-    pub(super) async fn start_using(shop: &'a Shop, server: &Server, new: &Path) -> Self {
+    pub(super) async fn start_using(shop: &'a SampleShop, server: &Server, new: &Path) -> Self {
         let mut variables = Variables::new();
         run("upgraded.txt", shop, server, &mut variables).await;
         // Only a shopper's search counts as a miss.
@@ -53,7 +53,7 @@ impl<'a> NewFeatures<'a> {
         run("rolled_back.txt", self.shop, server, &mut self.variables).await;
 
         // A key keeps the scopes that the old release knows, and an unknown role has none.
-        let export = server.with(&self.wholesale_key, Method::GET, "/v1/catalog/export");
+        let export = server.get_as(&self.wholesale_key, "/v1/catalog/export");
         assert_eq!(status(export).await, 200);
         for path in ["/v1/people", "/v1/locations"] {
             assert_eq!(status(self.manager.get(server, path)).await, 403, "{path}");
@@ -65,7 +65,7 @@ impl<'a> NewFeatures<'a> {
         self.check_privacy(server).await;
 
         let path = "/v1/products/armchair?market=wholesale";
-        let request = server.with(&self.wholesale_key, Method::GET, path);
+        let request = server.get_as(&self.wholesale_key, path);
         let page = request.read_json().await;
         assert_eq!(page["variants"][0]["price"]["amount"], WHOLESALE_PRICE);
         assert_eq!(status(self.manager.get(server, "/v1/locations")).await, 200);
@@ -93,7 +93,7 @@ impl<'a> NewFeatures<'a> {
             "/v1/catalog/export?format=csv",
             "/v1/stock/CHAIR",
         ] {
-            let response = server.with(&reader, Method::GET, path).fetch().await;
+            let response = server.get_as(&reader, path).fetch().await;
             assert_eq!(response.status(), 200, "{path}");
             responses.push(response.text().await.expect("a body"));
         }
@@ -106,7 +106,7 @@ impl<'a> NewFeatures<'a> {
     }
 }
 
-async fn run(name: &str, shop: &Shop, server: &Server, variables: &mut Variables) {
+async fn run(name: &str, shop: &SampleShop, server: &Server, variables: &mut Variables) {
     let path = in_repository("compatibility/rollback").join(name);
     script::run(&path, shop, server, variables).await;
 }
@@ -134,7 +134,7 @@ impl Session {
 
     fn get(&self, server: &Server, path: &str) -> RequestBuilder {
         server
-            .anonymous(Method::GET, path)
+            .visit(path)
             .header("authorization", &self.authorization)
             .header("cookie", &self.cookie)
     }

@@ -6,7 +6,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::super::release::Release;
-use super::super::shop::{Shop, stop};
+use super::super::shop::{SampleShop, stop};
 use super::{binaries, start_server};
 use crate::process::succeed;
 use crate::server::{Server, product, status};
@@ -18,13 +18,13 @@ const CATEGORY: &str = "/v1/categories/tests";
 #[ignore = "needs PostgreSQL and git"]
 async fn slow_translations_survive_a_rollback_and_notice_its_edits() {
     let [old, new] = binaries();
-    for site in [Site::new(), Site::on_postgres().await] {
+    for site in [Site::new(), Site::on_empty_postgres().await] {
         rehearse(site, &old, &new).await;
     }
 }
 
 async fn rehearse(site: Site, old: &Path, new: &Path) {
-    let shop = Shop::new(site, old, Release::previous().path("")).await;
+    let shop = SampleShop::new(site, old, Release::previous().path("")).await;
     let api_key = shop.install().await;
     let server = start_server(&shop, 0, old, &api_key).await;
     for slug in ["renamed", "rewritten", "imported", "repriced"] {
@@ -80,10 +80,12 @@ async fn translate(server: &Server) {
     let texts = json!({"name": "Ledersessel", "description": "Sehr bequem"});
     for slug in ["renamed", "rewritten", "imported", "repriced"] {
         let path = format!("/v1/products/{slug}");
-        patch(server, &path, json!({"translations": {"de": texts}})).await;
+        server
+            .patch(&path, json!({"translations": {"de": texts}}))
+            .await;
     }
     let translation = json!({"translations": {"de": {"name": "Möbel"}}});
-    patch(server, CATEGORY, translation).await;
+    server.patch(CATEGORY, translation).await;
     server
         .until("/v1/search?locale=de&q=sessel", |page| page["total"] == 4)
         .await;
@@ -91,9 +93,11 @@ async fn translate(server: &Server) {
 
 /// Uses each kind of write, including those that replace a whole product or category.
 async fn edit_originals(server: &Server) {
-    patch(server, "/v1/products/renamed", json!({"name": "Chair"})).await;
+    server
+        .patch("/v1/products/renamed", json!({"name": "Chair"}))
+        .await;
     let price = json!({"regular_price": 500});
-    patch(server, "/v1/products/repriced", price).await;
+    server.patch("/v1/products/repriced", price).await;
 
     let mut page = server.get("/v1/products/rewritten").await;
     page["description"] = json!("Rather hard");
@@ -107,10 +111,6 @@ async fn edit_originals(server: &Server) {
     assert_eq!(status(import.body(format!("{line}\n"))).await, 200);
 
     server.put(CATEGORY, json!({"name": "Furniture"})).await;
-}
-
-async fn patch(server: &Server, path: &str, body: Value) {
-    server.ok(Method::PATCH, path, body).await;
 }
 
 /// Returns the German texts of a product or a category.

@@ -62,7 +62,7 @@ impl Client {
     async fn send(&mut self, route: (Method, &str), body: Value, refusal: &str) -> Option<Value> {
         self.sent += 1;
         let key = format!("{}-{}", self.number, self.sent);
-        let (status, response) = self.storm.shop.decided(route, &key, &body, self.sent).await;
+        let (status, response) = self.storm.pair.decided(route, &key, &body, self.sent).await;
         let is_refused = response["type"] == format!("/problems/{refusal}");
         assert!(status < 300 || is_refused, "{body}: {response}");
         (!is_refused).then_some(response)
@@ -133,7 +133,7 @@ impl Client {
         };
         let response = self
             .storm
-            .shop
+            .pair
             .attempt(self.sent, (Method::POST, "/v1/stock-counts"), complete)
             .await;
         let mut ledger = self.storm.ledger();
@@ -154,7 +154,7 @@ impl Client {
         let complete = |request: RequestBuilder| request.header("if-match", "*").json(&patch);
         match self
             .storm
-            .shop
+            .pair
             .attempt(self.sent, (Method::PATCH, path), complete)
             .await
         {
@@ -195,7 +195,7 @@ impl Client {
             server += 1;
             match self
                 .storm
-                .shop
+                .pair
                 .attempt(server, (Method::POST, "/v1/stock-counts"), complete)
                 .await
             {

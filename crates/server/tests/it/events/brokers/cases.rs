@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use stanchion_testkit::{Broker, assert_lacks, hold, http_client};
+use stanchion_testkit::{Broker, assert_lacks, hold, http_client, id_of};
 use tokio::time::timeout;
 
 use super::fixtures::{Queue, reports};
-use crate::events::shop::Shop;
+use crate::deployment::Deployment;
 use crate::process::{fail, succeed};
-use crate::server::id_of;
 
 /// Publishes a body that is not UTF-8, which our own sender cannot do.
 const PUBLISH_BINARY: &str = r#"X = rabbit_misc:r(<<"/">>, exchange, <<>>),
@@ -23,11 +22,11 @@ pub(super) async fn a_source_obeys_its_operator(
     broker: &Broker,
     wrong: &str,
     advice: &str,
-) -> (Shop, Queue) {
+) -> (Deployment, Queue) {
     let queue = Queue::create(broker, "orders").await;
     let more =
         format!("max_backlog = 10\n[sources.wrong]\nurl = '{wrong}'\nkinds = ['image.import']");
-    let shop = Shop::start(&queue.source(&more), None, broker.variables()).await;
+    let shop = Deployment::with_variables(&queue.source(&more), broker.variables()).await;
     queue.publish(0..1).await;
     shop.jobs("queue=work", 1).await;
     shop.set_switch("source.orders", false).await;
@@ -86,7 +85,7 @@ pub(super) async fn a_source_obeys_its_operator(
 pub(super) async fn delayed_jobs_have_their_own_limit(broker: &Broker) {
     let queue = Queue::create(broker, "later").await;
     let config = queue.source("max_backlog = 5\nmax_delayed = 8");
-    let shop = Shop::start(&config, None, broker.variables()).await;
+    let shop = Deployment::with_variables(&config, broker.variables()).await;
     let delayed = |_| {
         (
             None,
@@ -112,7 +111,7 @@ pub(super) async fn delayed_jobs_have_their_own_limit(broker: &Broker) {
     assert_eq!(shop.work().await, [1]);
 }
 
-pub(super) async fn a_restored_copy_takes_nothing(mut shop: Shop, queue: &Queue) {
+pub(super) async fn a_restored_copy_takes_nothing(mut shop: Deployment, queue: &Queue) {
     succeed(shop.command().args(["backup", "monday"])).await;
     succeed(shop.on_copy().args(["restore", "monday"])).await;
     queue.publish(20..23).await;
@@ -131,7 +130,7 @@ pub(super) async fn malformed_messages_become_dead_letters(broker: &Broker) {
     let queue = Queue::create(broker, "mixed").await;
     let unbound = broker.url("amq.topic").replace("queue", "exchange");
     let mut shop =
-        Shop::on_sqlite(&queue.source(&format!("[webhooks.lost]\nurl = '{unbound}'"))).await;
+        Deployment::on_sqlite(&queue.source(&format!("[webhooks.lost]\nurl = '{unbound}'"))).await;
     let job = |kind: &str| json!({"kind": kind, "args": 7}).to_string();
     let malformed = [
         ("{not JSON".to_owned(), "not JSON"),
@@ -184,7 +183,7 @@ pub(super) async fn a_test_event_of_s3_makes_no_job(broker: &Broker) {
         "media.inbox = 'file:inbox'\n[sources.uploads]\nurl = '{}'\nformat = 's3'",
         queue.url
     );
-    let shop = Shop::start(&config, None, broker.variables()).await;
+    let shop = Deployment::with_variables(&config, broker.variables()).await;
     let event = json!({"Service": "Amazon S3", "Event": "s3:TestEvent", "Bucket": "inbox"});
     queue.send([(None, event.to_string())]).await;
     shop.metric(r#"outcome="ignored""#, 1.0).await;
@@ -192,7 +191,7 @@ pub(super) async fn a_test_event_of_s3_makes_no_job(broker: &Broker) {
 }
 
 /// Leaves RabbitMQ blocked, and stops the shop.
-pub(super) async fn a_blocked_publisher_delays_nothing_else(broker: &Broker, shop: &Shop) {
+pub(super) async fn a_blocked_publisher_delays_nothing_else(broker: &Broker, shop: &Deployment) {
     broker.tool(["eval", RAISE_ALARM]).await;
     shop.product("B-1").await;
     shop.webhook(|status| reports(status, "blocks publishers"))
@@ -212,7 +211,7 @@ pub(super) async fn unroutable_events_are_dropped_only_on_request(broker: &Broke
     let url = broker.url("amq.topic").replace("queue", "exchange");
     let section = |name| format!("[webhooks.{name}]\nurl = '{url}'\ntypes = ['product.*']\n");
     let config = section("keeps") + &section("drops") + "drop_unroutable = true";
-    let shop = Shop::on_sqlite(&config).await;
+    let shop = Deployment::on_sqlite(&config).await;
     shop.product("A").await;
     let dropped = r#"webhook="drops",outcome="dropped""#;
     assert_eq!(shop.metric(dropped, 1.0).await, 1.0);

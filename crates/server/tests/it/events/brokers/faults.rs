@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 use stanchion_testkit::{Broker, Clock, Direction, hold};
 
 use super::fixtures::{Queue, RECOVERY, has_id, is_invalid, reports, until};
+use crate::deployment::Deployment;
 use crate::events::managed::ALLOWED;
-use crate::events::shop::{Shop, Webhook};
 use crate::server::Server;
+use crate::webhook::Webhook;
 
 /// Number of messages between two disturbances.
 const ROUND: u64 = 1_000;
@@ -21,10 +22,10 @@ const ROUND: u64 = 1_000;
 /// Runs the suite, in which at least `failed_commits` commits fail in a row. `own_cases` end before the broker is disturbed.
 pub(super) async fn run(
     broker: &Broker,
-    start: impl AsyncFn(&str) -> Shop,
+    start: impl AsyncFn(&str) -> Deployment,
     failed_commits: usize,
     own_cases: impl Future<Output = ()>,
-) -> Shop {
+) -> Deployment {
     let count = std::env::var("STANCHION_BROKER_MESSAGES");
     let count: u64 = count.map_or(200, |text| text.parse().expect("an integer"));
     let (input, output) = tokio::join!(Queue::create(broker, "in"), Queue::create(broker, "out"));
@@ -102,8 +103,8 @@ struct Partner {
 impl Partner {
     const PATH: &str = "/v1/webhooks/partner";
 
-    async fn create(shop: &Shop) -> Self {
-        std::fs::write(shop.directory.path().join("second.toml"), ALLOWED).expect("a file");
+    async fn create(shop: &Deployment) -> Self {
+        std::fs::write(shop.site.path().join("second.toml"), ALLOWED).expect("a file");
         let second = shop.command().env("STANCHION_CONFIG", "second.toml");
         let old = Webhook::start().await;
         let new = Webhook::start().await;
@@ -120,7 +121,7 @@ impl Partner {
     }
 
     /// Checks that every product has reached one of the URLs, and that none does after the deletion.
-    async fn delete(self, shop: &Shop, outcome: &mut Outcome) {
+    async fn delete(self, shop: &Deployment, outcome: &mut Outcome) {
         let missing = async || {
             let mut missing = outcome.products.clone();
             for event in [self.old.accepted(), self.new.accepted()].concat() {
@@ -141,7 +142,7 @@ impl Partner {
     }
 }
 
-async fn commits_fail(shop: &Shop, count: usize) {
+async fn commits_fail(shop: &Deployment, count: usize) {
     let mut times = BTreeSet::new();
     shop.source("in", |status| {
         let time = status["last_error"]["time"].to_string();
@@ -154,7 +155,7 @@ async fn commits_fail(shop: &Shop, count: usize) {
 /// Lets messages and events pile up, and injects a fault when they start to move.
 async fn disturb(
     broker: &Broker,
-    (shop, input): (&Shop, &Queue),
+    (shop, input): (&Deployment, &Queue),
     outcome: &mut Outcome,
     round: usize,
     numbers: Range<u64>,
@@ -202,14 +203,14 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
-    async fn create_products(&mut self, shop: &Shop, count: u64) {
+    async fn create_products(&mut self, shop: &Deployment, count: u64) {
         for _ in 0..count {
             let sku = format!("P-{}", self.products.len());
             self.products.insert(shop.product(&sku).await);
         }
     }
 
-    async fn work(&mut self, shop: &Shop) {
+    async fn work(&mut self, shop: &Deployment) {
         for number in shop.work().await {
             let completions = self.completions.entry(number).or_default();
             *completions += 1;
@@ -221,7 +222,7 @@ impl Outcome {
     }
 
     /// Works until each valid message below `count` has run. Those with an id must run once.
-    pub(super) async fn assert_jobs(&mut self, shop: &Shop, count: u64) {
+    pub(super) async fn assert_jobs(&mut self, shop: &Deployment, count: u64) {
         let missing = async || {
             self.work(shop).await;
             (0..count).find(|number| !is_invalid(*number) && !self.completions.contains_key(number))

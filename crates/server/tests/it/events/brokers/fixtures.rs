@@ -1,4 +1,4 @@
-//! A producer and a consumer, and what the broker tests do with a [`Shop`].
+//! A producer and a consumer, and what the broker tests do with a [`Deployment`].
 
 use std::ops::Range;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use stanchion_brokers::{Endpoint, Event, Receiver, Settings};
 use stanchion_testkit::{Broker, Clock};
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::events::shop::Shop;
+use crate::deployment::Deployment;
 use crate::process::DEADLINE;
 
 /// Limit of a wait. A webhook backs off for as long as its broker was away, and a restart can take a minute on a busy machine.
@@ -132,7 +132,7 @@ impl Queue {
     }
 }
 
-impl Shop {
+impl Deployment {
     /// Waits until the source `name` fulfills a condition.
     pub(super) async fn source(&self, name: &str, condition: impl FnMut(&Value) -> bool) -> Value {
         let read = async || {
@@ -207,12 +207,11 @@ impl Shop {
                 "DROP TRIGGER refuse",
             )
         };
-        if let Some(database) = &self.database {
-            database.psql(postgres).await;
+        if !self.site.is_sqlite() {
+            self.site.execute(postgres).await;
             return;
         }
-        let file = rusqlite::Connection::open(self.directory.path().join("shop.db"));
-        let file = file.expect("the database");
+        let file = self.site.connect();
         file.busy_timeout(DEADLINE).expect("a timeout");
         let transaction = format!("BEGIN IMMEDIATE; {sqlite}; COMMIT");
         file.execute_batch(&transaction).expect("a commit");

@@ -10,7 +10,7 @@ use stanchion_testkit::{
 
 use super::node;
 use crate::alerts::read;
-use crate::events::shop::Shop;
+use crate::deployment::Deployment;
 use crate::process::{DEADLINE, fail, succeed};
 
 const CONNECTED: &str = "a source is connected";
@@ -18,24 +18,24 @@ const JOB_FORMAT: &str = "format = 'job'\nkinds = ['mail.send']";
 const JSON_FORMAT: &str = "format = 'json'\nkind = 'mail.send'";
 
 /// Starts a broker, and a server that receives from its queue or topic `orders`.
-async fn start(kind: BrokerKind, format: &str) -> (Broker, Shop) {
+async fn start(kind: BrokerKind, format: &str) -> (Broker, Deployment) {
     let broker = Broker::start(kind, BrokerOptions::default()).await;
     let url = broker.for_source(&broker.create("orders").await);
     let config = format!("[sources.orders]\nurl = '{url}'\nqueue = 'mails'\n{format}");
-    let shop = Shop::start(&config, None, broker.variables()).await;
+    let shop = Deployment::with_variables(&config, broker.variables()).await;
     shop.server.logs(CONNECTED).await;
     (broker, shop)
 }
 
 /// Runs a producer for each order, and expects one job for each of the orders 1 and 2.
-async fn produce(shop: &Shop, orders: &[&str], producer: impl Fn(&str) -> Process) {
+async fn produce(shop: &Deployment, orders: &[&str], producer: impl Fn(&str) -> Process) {
     for order in orders {
         assert!(succeed(producer(order)).await.starts_with("confirmed "));
     }
     expect_two_orders(shop).await;
 }
 
-async fn expect_two_orders(shop: &Shop) {
+async fn expect_two_orders(shop: &Deployment) {
     let has_last = |jobs: &Value| jobs.to_string().contains(r#"{"order":"2"}"#);
     let jobs = shop.until("/v1/jobs?queue=mails", has_last).await;
     let jobs = jobs["items"].as_array().expect("a list");
@@ -66,7 +66,7 @@ async fn slow_the_node_producer_creates_jobs_through_sqs() {
     let (broker, shop) = start(BrokerKind::ElasticMq, JOB_FORMAT).await;
     let endpoint = format!("http://127.0.0.1:{}", broker.port());
     let producer = |order: &str| {
-        node(&shop.directory, "sqs_producer.mjs")
+        node(shop.site.path(), "sqs_producer.mjs")
             .arg(order)
             .envs(broker.variables())
             .env("AWS_ENDPOINT_URL", &endpoint)
@@ -167,7 +167,7 @@ async fn slow_a_file_in_a_bucket_becomes_an_image_through_its_own_notification()
     let config = format!(
         "media.inbox = '{inbox}'\n[sources.uploads]\nurl = '{queue}?tls=false'\nformat = 's3'"
     );
-    let shop = Shop::start(&config, None, s3.settings()).await;
+    let shop = Deployment::with_variables(&config, s3.settings()).await;
     let product = format!("/v1/products/{}", shop.product("A-1").await);
     let is_ready = |product: &Value| product["images"][0]["state"] == "ready";
     shop.until(&product, is_ready).await;
@@ -198,7 +198,7 @@ async fn slow_a_message_from_sns_arrives_without_its_envelope() {
     let config = format!(
         "[sources.orders]\nurl = '{queue}?tls=false'\nqueue = 'mails'\n{JSON_FORMAT}\nid_field = 'order'"
     );
-    let shop = Shop::start(&config, None, aws.settings()).await;
+    let shop = Deployment::with_variables(&config, aws.settings()).await;
     shop.wait_for_metric(r#"outcome="duplicate"} 1"#).await;
     expect_two_orders(&shop).await;
 }

@@ -5,13 +5,15 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_testkit::{
-    Clock, Direction, MongoDb, Process, Proxy, Running, eventually, free_port, hold, http_client,
+    Clock, Direction, Fetch as _, MongoDb, Process, Proxy, Running, eventually, free_port, hold,
+    http_client,
 };
 
 use super::node;
-use crate::events::shop::{SECRET, Shop, configured};
+use crate::deployment::Deployment;
 use crate::process::{DEADLINE, succeed};
-use crate::server::{Fetch as _, product_lines, status};
+use crate::server::{product_lines, status};
+use crate::webhook::SECRET;
 
 const NEW_SECRET: &str = "whsec_dGhlLXNlY3JldC1hZnRlci10aGUtcm90YXRpb24rLz8/Pw==";
 const WRONG_SECRET: &str = "whsec_YS1zZWNyZXQtdGhhdC1zaWducy1ub3RoaW5n";
@@ -40,7 +42,7 @@ http.server.HTTPServer(('127.0.0.1', int(sys.argv[1])), Verify).handle_request()
 #[ignore = "needs Python"]
 async fn the_official_library_verifies_a_webhook_with_either_secret() {
     let port = free_port();
-    let shop = Shop::on_sqlite(&webhook(port)).await;
+    let shop = Deployment::on_sqlite(&webhook(port)).await;
     let id = shop.product("A-1").await;
     let python = Process::new("python3").args(["-c", VERIFY, &port.to_string()]);
     let results = succeed(python.args([SECRET, NEW_SECRET, WRONG_SECRET])).await;
@@ -56,7 +58,7 @@ products.forEach((product) => console.log(JSON.stringify(product))).then(() => c
 
 /// The example `mongodb_mirror.mjs` with its surroundings. It reaches the server through the proxy.
 struct Mirror {
-    shop: Shop,
+    shop: Deployment,
     mongodb: MongoDb,
     proxy: Proxy,
     port: u16,
@@ -64,7 +66,7 @@ struct Mirror {
 
 impl Mirror {
     async fn start(&self, secret: &str) -> Running {
-        let running = node(&self.shop.directory, "mongodb_mirror.mjs")
+        let running = node(self.shop.site.path(), "mongodb_mirror.mjs")
             .env("STANCHION_URL", format!("http://{}", self.proxy.addr()))
             .env("STANCHION_KEY", &self.shop.server.key)
             .env("WEBHOOK_SECRET", secret)
@@ -85,7 +87,7 @@ impl Mirror {
         let catalog = parse(&server.request(Method::GET, path).read_text().await);
         eventually(when, DEADLINE, || async {
             let dump = Process::new("node").args(["-e", DUMP, &self.mongodb.url("shop")]);
-            parse(&succeed(dump.cwd(self.shop.directory.path())).await) == catalog
+            parse(&succeed(dump.cwd(self.shop.site.path())).await) == catalog
         })
         .await;
     }
@@ -134,11 +136,11 @@ impl Mirror {
 #[ignore = "needs MongoDB and Node.js"]
 async fn slow_the_mongodb_collection_follows_the_catalog() {
     let port = free_port();
-    let (mut shop, mongodb) = tokio::join!(Shop::on_sqlite(""), MongoDb::start());
+    let (mut shop, mongodb) = tokio::join!(Deployment::on_sqlite(""), MongoDb::start());
     // These products are older than the webhook, and their export has many chunks.
     let import = shop.command().args(["import", "-"]);
     succeed(import.input(&product_lines(500))).await;
-    configured(&shop.directory, &webhook(port));
+    shop.site.write("stanchion.toml", webhook(port));
     shop.crash().await;
     let proxy = Proxy::start(shop.server.base.trim_start_matches("http://"));
     let mut mirror = Mirror {

@@ -1,95 +1,16 @@
-//! A server with a configuration file, and a webhook endpoint that records its requests.
+//! A webhook endpoint that records its requests.
 
-use std::ops::Deref;
 use std::sync::{Arc, Mutex};
 
 use axum::http::{HeaderMap, StatusCode};
 use serde_json::Value;
-use stanchion_testkit::{Database, Postgres, Process, TempDir, eventually};
+use stanchion_testkit::eventually;
 use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::process::{Arguments as _, DEADLINE, stanchion};
-use crate::server::Server;
+use crate::process::DEADLINE;
 
 pub(crate) const SECRET: &str = "whsec_c3RhbmNoaW9uLXRlc3Qtc2VjcmV0LTMyLWJ5dGVzISE=";
-
-pub(crate) struct Shop {
-    pub(crate) server: Server,
-    /// The binary with the settings of the server, without arguments.
-    command: Process,
-    pub(crate) directory: TempDir,
-    pub(crate) database: Option<Database>,
-}
-
-impl Deref for Shop {
-    type Target = Server;
-
-    fn deref(&self) -> &Server {
-        &self.server
-    }
-}
-
-/// Returns the binary with this configuration file. A timeout must be set as a variable, because the generous one overrides the file.
-pub(crate) fn configured(directory: &TempDir, config: &str) -> Process {
-    std::fs::write(directory.path().join("stanchion.toml"), config).expect("a file");
-    stanchion(directory.path()).env("STANCHION_CONFIG", "stanchion.toml")
-}
-
-impl Shop {
-    pub(crate) async fn on_sqlite(config: &str) -> Self {
-        Self::start(config, None, Vec::new()).await
-    }
-
-    pub(crate) async fn on_postgres(config: &str) -> Self {
-        let database = Postgres::shared().await.empty_database().await;
-        Self::start(config, Some(database), Vec::new()).await
-    }
-
-    pub(crate) async fn start(
-        config: &str,
-        database: Option<Database>,
-        variables: Vec<(String, String)>,
-    ) -> Self {
-        let directory = TempDir::new().expect("a directory");
-        std::fs::create_dir(directory.path().join("inbox")).expect("a directory");
-        let url = database.as_ref().map_or("sqlite:shop.db", Database::url);
-        let command = configured(&directory, config)
-            .migrating(url)
-            .envs(variables);
-        let server = Server::with_key(command.without_args().serving()).await;
-        Self {
-            server,
-            command,
-            directory,
-            database,
-        }
-    }
-
-    pub(crate) fn command(&self) -> Process {
-        self.command.without_args()
-    }
-
-    /// Returns a command that uses the database `copy.db` and its own image store.
-    pub(crate) fn on_copy(&self) -> Process {
-        let copy = self.command().on_database("sqlite:copy.db");
-        copy.env("STANCHION_MEDIA__STORE", "file:copy")
-    }
-
-    /// Starts a further server with these settings. The key is the same.
-    pub(crate) async fn serve(&self, command: Process) -> Server {
-        let mut server = Server::start(command.serving()).await;
-        server.key.clone_from(&self.server.key);
-        server
-    }
-
-    /// Kills the server and starts it again.
-    pub(crate) async fn crash(&mut self) {
-        self.server.running.sigkill();
-        self.server.running.wait(DEADLINE).await;
-        self.server = self.serve(self.command()).await;
-    }
-}
 
 /// A request to a webhook.
 #[derive(Clone, Debug)]

@@ -7,17 +7,17 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
-use stanchion_testkit::{Process, assert_contains};
+use stanchion_testkit::{Process, assert_contains, id_of, small_or_large};
 use tokio::sync::{RwLock, mpsc};
 
 use crate::process::DEADLINE;
-use crate::server::{Server, id_of};
+use crate::server::Server;
 
 const UNITS: i64 = 100_000;
 const CLIENTS: usize = 8;
 
 /// Two servers with the same database. One of them can be down.
-pub(super) struct Shop {
+pub(super) struct ServerPair {
     pub(super) servers: [RwLock<Server>; 2],
     pub(super) key: String,
     attempted: Mutex<BTreeSet<String>>,
@@ -29,7 +29,7 @@ pub(super) type Acknowledged = Vec<(String, String)>;
 /// Stored reservations: id and idempotency key.
 pub(super) type Stored = Vec<(String, String)>;
 
-impl Shop {
+impl ServerPair {
     /// Starts the servers and adds stock.
     pub(super) async fn open(first: Process, second: Process) -> Arc<Self> {
         let first = Server::with_key(first).await;
@@ -100,7 +100,7 @@ impl Shop {
         let request = self.servers[server % 2]
             .read()
             .await
-            .with(&self.key, method, path);
+            .request_as(&self.key, method, path);
         let response = complete(request)
             .timeout(Duration::from_secs(5))
             .send()
@@ -147,7 +147,8 @@ impl Shop {
             acknowledge(&mut acknowledgements, *acknowledged, &mut history).await;
             fault(round).await;
         }
-        acknowledge(&mut acknowledgements, FINAL_RESERVATIONS, &mut history).await;
+        let after_last_fault = small_or_large(20, 60);
+        acknowledge(&mut acknowledgements, after_last_fault, &mut history).await;
         acknowledgements.close();
         // Clients stop after their next reservation. Those that are already in the channel count too.
         while let Some(one) = acknowledgements.recv().await {
@@ -223,9 +224,6 @@ fn the_check_finds_lost_duplicate_and_unrequested_reservations() {
         assert_contains(&said, complaint);
     }
 }
-
-/// Number of reservations after the last fault.
-const FINAL_RESERVATIONS: usize = 60;
 
 async fn acknowledge(
     acknowledgements: &mut mpsc::UnboundedReceiver<(String, String)>,
