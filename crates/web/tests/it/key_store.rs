@@ -4,28 +4,11 @@ use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Database, Postgres, SqliteFile, eventually};
+use stanchion_testkit::{DatabaseKind, Fixture, TestDatabase, eventually, on_both_databases};
 use stanchion_web::auth::NameSet;
 use stanchion_web::keys::{CreateKeyError, CreatedKey, KeyCreator, Keys, NewKey};
 
-/// Defines a test for each case on each database.
-macro_rules! on_both {
-    ($($case:ident)+) => {
-        on_both! { #[cfg(test)] sqlite $($case)+ }
-        on_both! { #[ignore = "needs PostgreSQL"] postgres $($case)+ }
-    };
-    (#[$mark:meta] $database:ident $($case:ident)+) => {
-        mod $database {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            #[$mark]
-            async fn $case() {
-                super::$case(super::TestDatabase::$database().await).await;
-            })+
-        }
-    };
-}
-
-on_both! {
+on_both_databases! {
     a_key_is_verified_by_its_secret
     a_revoked_key_is_rejected_immediately_here_and_within_a_second_elsewhere
     an_expired_key_is_rejected
@@ -38,32 +21,19 @@ on_both! {
     a_revocation_finds_keys_that_descendants_create_concurrently
 }
 
-enum TestDatabase {
-    Sqlite(SqliteFile),
-    Postgres(Database),
+/// A database with the tables for API keys.
+struct KeyDatabase(TestDatabase);
+
+impl Fixture for KeyDatabase {
+    async fn on(kind: DatabaseKind) -> Self {
+        Self(TestDatabase::copy_of(kind, "keys", migrate).await)
+    }
 }
 
-impl TestDatabase {
-    async fn sqlite() -> Self {
-        let database = Self::Sqlite(SqliteFile::temporary());
-        migrate(database.url()).await;
-        database
-    }
-
-    async fn postgres() -> Self {
-        Self::Postgres(Postgres::shared().await.database("keys", migrate).await)
-    }
-
-    fn url(&self) -> String {
-        match self {
-            Self::Sqlite(file) => file.url(),
-            Self::Postgres(database) => database.url().to_owned(),
-        }
-    }
-
+impl KeyDatabase {
     /// Opens the keys with their own connections and cache, like another server.
     async fn keys(&self) -> Keys {
-        let store = open(self.url()).await;
+        let store = open(self.0.url()).await;
         store.ready().await.unwrap();
         Keys::new(&store, Ids::new(Clock::system(), Entropy::system()))
     }
@@ -110,7 +80,7 @@ async fn is_good(keys: &Keys, key: &CreatedKey) -> bool {
         .is_some()
 }
 
-async fn a_key_is_verified_by_its_secret(database: TestDatabase) {
+async fn a_key_is_verified_by_its_secret(database: KeyDatabase) {
     let here = database.keys().await;
     let key = create(&here, "till", None).await;
     let found = here.verify(key.record.id, &key.secret).await.unwrap();
@@ -136,7 +106,7 @@ async fn a_key_is_verified_by_its_secret(database: TestDatabase) {
 }
 
 async fn a_revoked_key_is_rejected_immediately_here_and_within_a_second_elsewhere(
-    database: TestDatabase,
+    database: KeyDatabase,
 ) {
     let here = database.keys().await;
     let there = database.keys().await;
@@ -162,7 +132,7 @@ async fn a_revoked_key_is_rejected_immediately_here_and_within_a_second_elsewher
     tasks.iter().for_each(tokio::task::JoinHandle::abort);
 }
 
-async fn a_revoked_key_is_rejected_elsewhere_without_the_feed(database: TestDatabase) {
+async fn a_revoked_key_is_rejected_elsewhere_without_the_feed(database: KeyDatabase) {
     let here = database.keys().await;
     let there = database.keys().await;
     let key = create(&here, "till", None).await;
@@ -174,7 +144,7 @@ async fn a_revoked_key_is_rejected_elsewhere_without_the_feed(database: TestData
     );
 }
 
-async fn an_expired_key_is_rejected(database: TestDatabase) {
+async fn an_expired_key_is_rejected(database: KeyDatabase) {
     let here = database.keys().await;
     let follower = here.clone();
     let task = tokio::spawn(async move { follower.follow().await });
@@ -187,7 +157,7 @@ async fn an_expired_key_is_rejected(database: TestDatabase) {
     task.abort();
 }
 
-async fn keys_are_listed_newest_first(database: TestDatabase) {
+async fn keys_are_listed_newest_first(database: KeyDatabase) {
     let here = database.keys().await;
     for name in ["one", "two", "three"] {
         create(&here, name, None).await;
@@ -207,7 +177,7 @@ async fn keys_are_listed_newest_first(database: TestDatabase) {
     );
 }
 
-async fn a_key_expires_no_later_than_its_creator(database: TestDatabase) {
+async fn a_key_expires_no_later_than_its_creator(database: KeyDatabase) {
     let here = database.keys().await;
     let hour = Duration::from_hours(1);
     let creator = create(&here, "short", Some(hour)).await;
@@ -228,7 +198,7 @@ async fn a_key_expires_no_later_than_its_creator(database: TestDatabase) {
     assert_eq!(listed[0].created_by, creator);
 }
 
-async fn only_new_credentials_may_be_guesses(database: TestDatabase) {
+async fn only_new_credentials_may_be_guesses(database: KeyDatabase) {
     let here = database.keys().await;
     let key = create(&here, "till", None).await;
     let id = key.record.id;
@@ -251,7 +221,7 @@ async fn only_new_credentials_may_be_guesses(database: TestDatabase) {
     task.abort();
 }
 
-async fn an_invalid_key_creates_no_key(database: TestDatabase) {
+async fn an_invalid_key_creates_no_key(database: KeyDatabase) {
     let here = database.keys().await;
     let revoked = create(&here, "revoked", None).await;
     here.revoke(revoked.record.id, None).await.unwrap();
@@ -263,7 +233,7 @@ async fn an_invalid_key_creates_no_key(database: TestDatabase) {
     assert_eq!(here.list(None, 10).await.unwrap().len(), 2);
 }
 
-async fn the_descendants_of_a_key_are_listed_and_revoked(database: TestDatabase) {
+async fn the_descendants_of_a_key_are_listed_and_revoked(database: KeyDatabase) {
     let here = database.keys().await;
     let root = create(&here, "root", None).await;
     let other = create(&here, "other", None).await;
@@ -284,7 +254,7 @@ async fn the_descendants_of_a_key_are_listed_and_revoked(database: TestDatabase)
     assert!(here.descendants(root.record.id).await.unwrap().is_empty());
 }
 
-async fn a_revocation_finds_keys_that_descendants_create_concurrently(database: TestDatabase) {
+async fn a_revocation_finds_keys_that_descendants_create_concurrently(database: KeyDatabase) {
     let here = database.keys().await;
     let root = create(&here, "root", None).await;
     let there = database.keys().await;

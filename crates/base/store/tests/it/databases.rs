@@ -1,5 +1,21 @@
 use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig};
-use stanchion_testkit::{Database, Postgres, PostgresOptions, SqliteFile};
+use stanchion_testkit::{Database, DatabaseKind, Fixture, Postgres, PostgresOptions, SqliteFile};
+
+/// A migrated database with a store, for a case on both databases.
+pub(crate) struct Subject {
+    pub store: Store,
+    pub guard: Guard,
+}
+
+impl Fixture for Subject {
+    async fn on(kind: DatabaseKind) -> Self {
+        let (store, guard) = match kind {
+            DatabaseKind::Sqlite => sqlite().await,
+            DatabaseKind::Postgres => postgres().await,
+        };
+        Self { store, guard }
+    }
+}
 
 /// Keeps the database of a test alive.
 pub(crate) enum Guard {
@@ -77,26 +93,3 @@ async fn ready(store: Store) -> Store {
     store.ready().await.unwrap();
     store
 }
-
-/// Defines a test for each database. An attribute of a case applies to its test on SQLite.
-macro_rules! on_both {
-    ($($(#[$mark:meta])? $name:ident)*) => {
-        mod on_sqlite {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            $(#[$mark])?
-            async fn $name() {
-                let (store, guard) = crate::databases::sqlite().await;
-                super::$name(store, guard).await;
-            })*
-        }
-        mod on_postgres {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            #[ignore = "needs PostgreSQL"]
-            async fn $name() {
-                let (store, guard) = crate::databases::postgres().await;
-                super::$name(store, guard).await;
-            })*
-        }
-    };
-}
-pub(crate) use on_both;

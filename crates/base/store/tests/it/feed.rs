@@ -5,11 +5,11 @@ use stanchion_store::feed::{
     Change, ClientPosition, Kind, Polled, Start, Tail, append_postgres, append_sqlite,
 };
 use stanchion_store::{Store, StoreError, Tx, TxKind};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{eventually, on_both_databases};
 
-use crate::databases::{Guard, on_both, postgres, postgres_alone, sqlite};
+use crate::databases::{Guard, Subject, postgres, postgres_alone, sqlite};
 
-on_both! {
+on_both_databases! {
     changes_since_a_restore_follow_its_gap
     a_tail_reads_changes_after_its_start
     rolled_back_changes_are_not_delivered
@@ -77,8 +77,7 @@ pub(crate) fn expected(pairs: &[(&str, i64)]) -> Vec<(String, i64)> {
 }
 
 async fn a_tail_from_the_middle_of_a_read_continues_until_it_has_all_changes(
-    store: Store,
-    _guard: Guard,
+    Subject { store, .. }: Subject,
 ) {
     let mut tail = store.tail("test", Start::Now).await.unwrap().page(2);
     commit(&store, ["a", "b", "c"].map(|key| change(key, 1)).into()).await;
@@ -96,7 +95,7 @@ async fn a_tail_from_the_middle_of_a_read_continues_until_it_has_all_changes(
     assert_eq!(keys, ["c", "later"]);
 }
 
-async fn a_tail_reads_changes_after_its_start(store: Store, _guard: Guard) {
+async fn a_tail_reads_changes_after_its_start(Subject { store, .. }: Subject) {
     commit(&store, vec![change("before", 1)]).await;
     let mut tail = store.tail("test", Start::Now).await.unwrap();
     commit(&store, vec![change("a", 1), change("b", 1)]).await;
@@ -110,7 +109,7 @@ async fn a_tail_reads_changes_after_its_start(store: Store, _guard: Guard) {
     assert_eq!(delivered(&mut oldest).await[0], ("before".to_owned(), 1));
 }
 
-async fn rolled_back_changes_are_not_delivered(store: Store, _guard: Guard) {
+async fn rolled_back_changes_are_not_delivered(Subject { store, .. }: Subject) {
     let mut tail = store.tail("test", Start::Now).await.unwrap();
     let mut tx = store.begin().await.unwrap();
     append(&mut tx, vec![change("a", 1)]).await;
@@ -122,7 +121,7 @@ async fn rolled_back_changes_are_not_delivered(store: Store, _guard: Guard) {
     assert_eq!(delivered(&mut tail).await, expected(&[("b", 1)]));
 }
 
-async fn changes_reach_other_processes(store: Store, guard: Guard) {
+async fn changes_reach_other_processes(Subject { store, guard }: Subject) {
     let other = guard.open_again().await;
     let mut tail = other.tail("test", Start::Now).await.unwrap();
     commit(&store, vec![change("a", 1)]).await;
@@ -138,7 +137,7 @@ async fn changes_reach_other_processes(store: Store, guard: Guard) {
     assert_eq!(heard[0].change, change("a", 1));
 }
 
-async fn a_consumer_knows_the_transactions_that_it_has_read(store: Store, _guard: Guard) {
+async fn a_consumer_knows_the_transactions_that_it_has_read(Subject { store, .. }: Subject) {
     let mut tail = store.tail("test", Start::Now).await.unwrap();
     let start = tail.transactions();
     commit(&store, vec![change("a", 1)]).await;
@@ -175,7 +174,7 @@ async fn a_consumer_can_start_with_the_newest_entries_on_postgres() {
     assert_eq!(delivered(&mut all).await.len(), 4);
 }
 
-async fn a_long_backlog_is_delivered_completely_and_in_order(store: Store, _guard: Guard) {
+async fn a_long_backlog_is_delivered_completely_and_in_order(Subject { store, .. }: Subject) {
     let mut tail = store.tail("test", Start::Now).await.unwrap().page(7);
     for round in 0..10 {
         commit(
@@ -465,7 +464,7 @@ pub(crate) async fn keys_after_gap(store: &Store, lost: &ClientPosition) -> Vec<
     changes.into_iter().map(|(key, _)| key).collect()
 }
 
-async fn changes_since_a_restore_follow_its_gap(store: Store, _guard: Guard) {
+async fn changes_since_a_restore_follow_its_gap(Subject { store, .. }: Subject) {
     let saved = store.newest_change().await.unwrap();
     store.renew_incarnation().await.unwrap();
     commit(&store, vec![change("new", 1)]).await;

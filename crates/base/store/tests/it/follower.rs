@@ -1,17 +1,17 @@
 use std::time::Duration;
 
+use stanchion_store::StoreError;
 use stanchion_store::feed::{Consumer, Follower, NotCaughtUp, Page, Start, Tail};
-use stanchion_store::{Store, StoreError};
-use stanchion_testkit::within;
+use stanchion_testkit::{on_both_databases, within};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
-use crate::databases::{Guard, on_both};
+use crate::databases::Subject;
 use crate::feed::{change, commit};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-on_both! {
+on_both_databases! {
     a_read_of_several_pages_is_dated_by_its_start
     a_failed_page_is_applied_again_and_fails_the_waiting_caller
     a_caller_outlasts_a_fatal_error
@@ -79,7 +79,7 @@ fn is_pending(call: &mut (impl Future + Unpin)) -> bool {
     futures_util::FutureExt::now_or_never(call).is_none()
 }
 
-async fn a_read_of_several_pages_is_dated_by_its_start(store: Store, _guard: Guard) {
+async fn a_read_of_several_pages_is_dated_by_its_start(Subject { store, .. }: Subject) {
     let tail = store.tail("test", Start::Now).await.unwrap().page(2);
     commit(&store, ["a", "b", "c"].map(|key| change(key, 1)).into()).await;
     let follower = Follower::default();
@@ -100,7 +100,9 @@ async fn a_read_of_several_pages_is_dated_by_its_start(store: Store, _guard: Gua
     assert_eq!(late_caller.await, Ok(()));
 }
 
-async fn a_failed_page_is_applied_again_and_fails_the_waiting_caller(store: Store, _guard: Guard) {
+async fn a_failed_page_is_applied_again_and_fails_the_waiting_caller(
+    Subject { store, .. }: Subject,
+) {
     let tail = store.tail("test", Start::Now).await.unwrap();
     commit(&store, vec![change("a", 1)]).await;
     let follower = Follower::default();
@@ -123,7 +125,7 @@ async fn a_failed_page_is_applied_again_and_fails_the_waiting_caller(store: Stor
     assert_eq!(caller.await, Ok(()));
 }
 
-async fn a_caller_outlasts_a_fatal_error(store: Store, _guard: Guard) {
+async fn a_caller_outlasts_a_fatal_error(Subject { store, .. }: Subject) {
     let follower = Follower::with_interval(DEADLINE);
     let tail = async || store.tail("test", Start::Now).await.unwrap();
     let mut caller = waiting(&follower);

@@ -2,11 +2,11 @@ use std::time::Duration;
 
 use stanchion_store::Store;
 use stanchion_store::idempotency::{Claim, IdempotencyKey, StoredResponse};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{eventually, on_both_databases};
 
-use crate::databases::{Guard, on_both};
+use crate::databases::Subject;
 
-on_both! {
+on_both_databases! {
     a_retry_gets_the_first_response
     another_body_with_the_same_key_is_detected
     keys_are_scoped_to_caller_and_route
@@ -45,7 +45,7 @@ async fn request(store: &Store, key: &IdempotencyKey, keep: Duration) -> Claim {
     claim
 }
 
-async fn a_retry_gets_the_first_response(store: Store, _guard: Guard) {
+async fn a_retry_gets_the_first_response(Subject { store, .. }: Subject) {
     assert_eq!(request(&store, &key("a", 1), HOUR).await, Claim::Fresh);
     for _ in 0..2 {
         assert_eq!(
@@ -55,12 +55,12 @@ async fn a_retry_gets_the_first_response(store: Store, _guard: Guard) {
     }
 }
 
-async fn another_body_with_the_same_key_is_detected(store: Store, _guard: Guard) {
+async fn another_body_with_the_same_key_is_detected(Subject { store, .. }: Subject) {
     assert_eq!(request(&store, &key("a", 1), HOUR).await, Claim::Fresh);
     assert_eq!(request(&store, &key("a", 2), HOUR).await, Claim::Mismatch);
 }
 
-async fn keys_are_scoped_to_caller_and_route(store: Store, _guard: Guard) {
+async fn keys_are_scoped_to_caller_and_route(Subject { store, .. }: Subject) {
     assert_eq!(request(&store, &key("a", 1), HOUR).await, Claim::Fresh);
     assert_eq!(request(&store, &key("b", 2), HOUR).await, Claim::Fresh);
     let other = IdempotencyKey {
@@ -70,7 +70,7 @@ async fn keys_are_scoped_to_caller_and_route(store: Store, _guard: Guard) {
     assert_eq!(request(&store, &other, HOUR).await, Claim::Fresh);
 }
 
-async fn a_rollback_releases_the_key(store: Store, _guard: Guard) {
+async fn a_rollback_releases_the_key(Subject { store, .. }: Subject) {
     let mut tx = store.begin().await.unwrap();
     assert_eq!(
         key("a", 1).claim(&mut tx, HOUR).await.unwrap(),
@@ -80,7 +80,7 @@ async fn a_rollback_releases_the_key(store: Store, _guard: Guard) {
     assert_eq!(request(&store, &key("a", 2), HOUR).await, Claim::Fresh);
 }
 
-async fn an_expired_key_can_be_used_again(store: Store, _guard: Guard) {
+async fn an_expired_key_can_be_used_again(Subject { store, .. }: Subject) {
     assert_eq!(
         request(&store, &key("a", 1), Duration::from_micros(1)).await,
         Claim::Fresh
@@ -97,7 +97,7 @@ async fn an_expired_key_can_be_used_again(store: Store, _guard: Guard) {
     .await;
 }
 
-async fn one_server_begins_a_periodic_task_in_each_interval(store: Store, guard: Guard) {
+async fn one_server_begins_a_periodic_task_in_each_interval(Subject { store, guard }: Subject) {
     let other = guard.open_again().await;
     let (begins, other_begins) = tokio::join!(
         store.begin_periodic_task("popularity", HOUR),

@@ -3,12 +3,12 @@ use std::path::Path;
 
 use rusqlite::Connection;
 use stanchion_store::postgres::query;
-use stanchion_store::{Incompatible, MIGRATIONS, Migration, Migrations, Store, StoreError};
-use stanchion_testkit::{assert_contains, assert_matches};
+use stanchion_store::{Incompatible, MIGRATIONS, Migration, Migrations, StoreError};
+use stanchion_testkit::{assert_contains, assert_matches, on_both_databases};
 
-use crate::databases::{Guard, backend, on_both, sqlite};
+use crate::databases::{Guard, Subject, backend, sqlite};
 
-on_both! {
+on_both_databases! {
     migrating_again_does_nothing
     the_error_for_an_old_schema_names_the_command
     a_changed_migration_is_rejected
@@ -38,14 +38,14 @@ const NEW: Migrations = Migrations {
     postgres: &[ONE, TWO],
 };
 
-async fn migrating_again_does_nothing(store: Store, _guard: Guard) {
+async fn migrating_again_does_nothing(Subject { store, .. }: Subject) {
     assert_eq!(store.migrate(&[MIGRATIONS]).await.unwrap(), 0);
     assert_eq!(store.migrate(&[NEW]).await.unwrap(), 2);
     assert_eq!(store.migrate(&[MIGRATIONS, NEW]).await.unwrap(), 0);
     store.check_schema(&[MIGRATIONS, NEW]).await.unwrap();
 }
 
-async fn the_error_for_an_old_schema_names_the_command(store: Store, _guard: Guard) {
+async fn the_error_for_an_old_schema_names_the_command(Subject { store, .. }: Subject) {
     let error = store.check_schema(&[MIGRATIONS, NEW]).await.unwrap_err();
     assert!(error.to_string().contains("`stanchion migrate`"), "{error}");
     assert!(matches!(
@@ -69,7 +69,7 @@ async fn the_error_for_an_old_schema_names_the_command(store: Store, _guard: Gua
     );
 }
 
-async fn a_changed_migration_is_rejected(store: Store, _guard: Guard) {
+async fn a_changed_migration_is_rejected(Subject { store, .. }: Subject) {
     store.migrate(&[OLD]).await.unwrap();
     const OTHER: Migration = Migration {
         sql: "CREATE TABLE shop_other (a int)",
@@ -94,7 +94,7 @@ async fn a_changed_migration_is_rejected(store: Store, _guard: Guard) {
     }
 }
 
-async fn steps_of_a_newer_version_are_ignored(store: Store, _guard: Guard) {
+async fn steps_of_a_newer_version_are_ignored(Subject { store, .. }: Subject) {
     store.migrate(&[NEW]).await.unwrap();
     store.check_schema(&[OLD]).await.unwrap();
     assert_eq!(store.migrate(&[OLD]).await.unwrap(), 0);
@@ -103,7 +103,7 @@ async fn steps_of_a_newer_version_are_ignored(store: Store, _guard: Guard) {
     assert!(warning.contains("`shop` has version 2 instead of 1"));
 }
 
-async fn concurrent_migrations_apply_each_step_once(_store: Store, guard: Guard) {
+async fn concurrent_migrations_apply_each_step_once(Subject { guard, .. }: Subject) {
     let mut applied = 0;
     let mut tasks = Vec::new();
     for _ in 0..4 {
@@ -118,7 +118,7 @@ async fn concurrent_migrations_apply_each_step_once(_store: Store, guard: Guard)
     assert_eq!(applied, 2);
 }
 
-async fn each_refusal_names_a_release_and_the_next_step(store: Store, guard: Guard) {
+async fn each_refusal_names_a_release_and_the_next_step(Subject { store, guard }: Subject) {
     store.migrate(&[OLD]).await.unwrap();
     for (change, expected) in [
         (

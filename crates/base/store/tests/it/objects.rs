@@ -11,12 +11,13 @@ use stanchion_store::objects::{
 use stanchion_store::{Store, StoreError};
 use stanchion_testkit::{
     Azure, Direction, Proxy, S3, TempDir, assert_contains, assert_matches, eventually,
+    on_both_databases,
 };
 use tokio::task::JoinHandle;
 
-use crate::databases::{Guard, on_both};
+use crate::databases::{Guard, Subject};
 
-on_both! {
+on_both_databases! {
     an_object_is_written_once_and_read_in_parts
     a_large_file_is_uploaded_atomically
     unreferenced_objects_are_collected_after_the_grace_period
@@ -87,7 +88,7 @@ async fn release(store: &Store, owner: Uuid) {
     tx.commit().await.unwrap();
 }
 
-async fn an_object_is_written_once_and_read_in_parts(store: Store, _guard: Guard) {
+async fn an_object_is_written_once_and_read_in_parts(Subject { store, .. }: Subject) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
     let key = key("media/ab/cd.jpeg");
@@ -134,7 +135,7 @@ async fn uploads_a_large_file(objects: &Objects, key: &ObjectKey) {
     assert!(read(objects, key, Wanted::All).await.unwrap() == bytes);
 }
 
-async fn a_large_file_is_uploaded_atomically(store: Store, _guard: Guard) {
+async fn a_large_file_is_uploaded_atomically(Subject { store, .. }: Subject) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
     uploads_a_large_file(&objects, &key("large")).await;
@@ -144,7 +145,7 @@ async fn a_large_file_is_uploaded_atomically(store: Store, _guard: Guard) {
     assert_matches!(missing, Err(ObjectsError::File(_)));
 }
 
-async fn staged_objects_are_adopted_or_collected(store: Store, _guard: Guard) {
+async fn staged_objects_are_adopted_or_collected(Subject { store, .. }: Subject) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
     let ids = ids();
@@ -180,7 +181,7 @@ async fn staged_objects_are_adopted_or_collected(store: Store, _guard: Guard) {
     assert!(read(&objects, &adopted, Wanted::All).await.is_ok());
 }
 
-async fn unreferenced_objects_are_collected_after_the_grace_period(store: Store, _guard: Guard) {
+async fn unreferenced_objects_are_collected_after_the_grace_period(Subject { store, .. }: Subject) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
     let ids = ids();
@@ -213,7 +214,7 @@ async fn unreferenced_objects_are_collected_after_the_grace_period(store: Store,
     assert_eq!(collect(Duration::ZERO).await, nothing);
 }
 
-async fn a_failed_deletion_does_not_delay_others(store: Store, _guard: Guard) {
+async fn a_failed_deletion_does_not_delay_others(Subject { store, .. }: Subject) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
     // The deletion fails, because the key is a directory that is not empty.
@@ -235,7 +236,7 @@ async fn a_failed_deletion_does_not_delay_others(store: Store, _guard: Guard) {
 }
 
 /// Several owners write, use and release the same objects, while a collector without grace period runs.
-async fn referenced_objects_are_never_collected(store: Store, _guard: Guard) {
+async fn referenced_objects_are_never_collected(Subject { store, .. }: Subject) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
     // Between the first reference and its object, an unclaimed store looks like the wrong one.
@@ -280,7 +281,7 @@ async fn referenced_objects_are_never_collected(store: Store, _guard: Guard) {
 }
 
 /// A second database refers to the same objects, like a copy of the first one.
-async fn only_the_owner_of_a_store_deletes_objects(store: Store, guard: Guard) {
+async fn only_the_owner_of_a_store_deletes_objects(Subject { store, guard }: Subject) {
     let (copy, _guard) = match guard {
         Guard::File(_) => crate::databases::sqlite().await,
         _ => crate::databases::postgres().await,
@@ -348,7 +349,7 @@ async fn a_store_is_taken_only_after_the_heartbeat_of_its_owner_has_expired() {
     }
 }
 
-async fn a_store_without_the_newest_objects_gets_no_owner(store: Store, _guard: Guard) {
+async fn a_store_without_the_newest_objects_gets_no_owner(Subject { store, .. }: Subject) {
     let directory = TempDir::new().unwrap();
     let other_directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
@@ -427,7 +428,7 @@ async fn collects_in_vain(
     collecting
 }
 
-async fn a_slow_deletion_in_s3_delays_only_its_own_object(store: Store, _guard: Guard) {
+async fn a_slow_deletion_in_s3_delays_only_its_own_object(Subject { store, .. }: Subject) {
     let (_s3, proxy, objects, key) = staged_in_s3(&store).await;
     let collecting = collects_in_vain(&proxy, &objects, &key).await;
     let owner = ids().next();

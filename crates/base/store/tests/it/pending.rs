@@ -5,11 +5,12 @@ use std::time::Duration;
 use stanchion_store::feed::{Pending, note_postgres, note_sqlite};
 use stanchion_store::query::Query;
 use stanchion_store::{Store, Tx, TxKind};
+use stanchion_testkit::on_both_databases;
 
-use crate::databases::{Guard, on_both, postgres};
+use crate::databases::{Subject, postgres};
 use crate::feed::change;
 
-on_both! {
+on_both_databases! {
     only_one_of_two_servers_announces_the_notes
     a_failed_announcement_keeps_its_notes
     a_backlog_is_announced_in_bounded_batches
@@ -60,7 +61,7 @@ async fn execute(store: &Store, sql: &'static str) {
     Query::new("test", sql).execute(store).await.unwrap();
 }
 
-async fn only_one_of_two_servers_announces_the_notes(store: Store, guard: Guard) {
+async fn only_one_of_two_servers_announces_the_notes(Subject { store, guard }: Subject) {
     let other = guard.open_again().await;
     note(&store, &["a", "b"]).await;
     note(&store, &["a"]).await;
@@ -80,7 +81,7 @@ async fn only_one_of_two_servers_announces_the_notes(store: Store, guard: Guard)
     );
 }
 
-async fn a_failed_announcement_keeps_its_notes(store: Store, _guard: Guard) {
+async fn a_failed_announcement_keeps_its_notes(Subject { store, .. }: Subject) {
     note(&store, &["a"]).await;
     execute(&store, "ALTER TABLE stanchion_store.feed RENAME TO gone").await;
     let pending = read(&store).await;
@@ -91,7 +92,7 @@ async fn a_failed_announcement_keeps_its_notes(store: Store, _guard: Guard) {
     assert!(read(&store).await.keys.contains("a"));
 }
 
-async fn a_backlog_is_announced_in_bounded_batches(store: Store, _guard: Guard) {
+async fn a_backlog_is_announced_in_bounded_batches(Subject { store, .. }: Subject) {
     note(&store, vec!["a"; 20_000].leak()).await;
     note(&store, &["b"]).await;
     for key in ["a", "b"] {
@@ -99,7 +100,7 @@ async fn a_backlog_is_announced_in_bounded_batches(store: Store, _guard: Guard) 
     }
 }
 
-async fn a_damaged_note_from_the_future_holds_up_nothing(store: Store, _guard: Guard) {
+async fn a_damaged_note_from_the_future_holds_up_nothing(Subject { store, .. }: Subject) {
     let insert =
         "INSERT INTO stanchion_store.feed_pending (keys, created_at) VALUES ('?', now() + $1)";
     Query::new("test", insert)

@@ -10,26 +10,26 @@ pub(crate) const MIGRATIONS: [Migrations; 2] =
 
 /// Creates an empty catalog in SQLite. The file must live as long as the test.
 pub(crate) async fn sqlite() -> (Subject, SqliteFile) {
-    let file = SqliteFile::temporary();
-    let url = file.url();
-    let store = open(config(&url)).await;
-    store.migrate(&MIGRATIONS).await.unwrap();
-    (subject(store).await, file)
+    let file = SqliteFile::copy_of("catalog", migrate).await;
+    (open_subject(config(&file.url())).await, file)
 }
 
 /// Creates an empty catalog in a new database of the shared PostgreSQL server.
 pub(crate) async fn postgres() -> (Subject, Database) {
-    let server = Postgres::shared().await;
-    let migrate = |url: String| async move {
-        open(config(&url)).await.migrate(&MIGRATIONS).await.unwrap();
-    };
-    let database = server.database("catalog", migrate).await;
+    let database = Postgres::shared().await.database("catalog", migrate).await;
     (open_subject(config(database.url())).await, database)
+}
+
+async fn migrate(url: String) {
+    open(config(&url)).await.migrate(&MIGRATIONS).await.unwrap();
 }
 
 /// Opens an existing catalog.
 pub(crate) async fn open_subject(config: StoreConfig) -> Subject {
-    subject(open(config).await).await
+    let store = open(config).await;
+    store.ready().await.unwrap();
+    let catalog = Catalog::new(&store, Ids::new(Clock::system(), Entropy::system()));
+    Subject { store, catalog }
 }
 
 fn config(url: &str) -> StoreConfig {
@@ -41,12 +41,6 @@ fn config(url: &str) -> StoreConfig {
 
 async fn open(config: StoreConfig) -> Store {
     Store::connect(config).await.unwrap()
-}
-
-async fn subject(store: Store) -> Subject {
-    store.ready().await.unwrap();
-    let catalog = Catalog::new(&store, Ids::new(Clock::system(), Entropy::system()));
-    Subject { store, catalog }
 }
 
 /// An active product with one variant.

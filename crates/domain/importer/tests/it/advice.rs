@@ -59,7 +59,7 @@ async fn prices(subject: &Subject, sku: &str) -> Prices {
 
 #[tokio::test]
 async fn the_proposed_mapping_keeps_a_sale() {
-    let (subject, _file) = Subject::sqlite().await;
+    let subject = Subject::sqlite().await;
     // Each `#` stands for a SKU.
     let headers = [
         ("SKU,Name", "#,Lamp", "Price,Regular Price"),
@@ -89,7 +89,7 @@ async fn the_proposed_mapping_keeps_a_sale() {
 
 #[tokio::test]
 async fn the_proposed_mapping_keeps_the_end_of_a_sale() {
-    let (subject, _file) = Subject::sqlite().await;
+    let subject = Subject::sqlite().await;
     let end = "2149-12-31T20:00:00Z";
     for (sku, header) in [
         (
@@ -116,7 +116,7 @@ async fn the_proposed_mapping_keeps_the_end_of_a_sale() {
 
 #[tokio::test]
 async fn no_proposal_ignores_a_price_or_a_quantity() {
-    let (subject, _file) = Subject::sqlite().await;
+    let subject = Subject::sqlite().await;
     for (file, undecided) in [
         ("sku,price,New price\nA,9,8", "`New price`"),
         ("sku,quantity,New quantity\nA,9,8", "`New quantity`"),
@@ -137,7 +137,7 @@ async fn no_proposal_ignores_a_price_or_a_quantity() {
 
 #[tokio::test]
 async fn the_advice_for_a_further_price_leads_to_the_right_prices() {
-    let (subject, _file) = Subject::sqlite().await;
+    let subject = Subject::sqlite().await;
     let three = "SKU,Name,Price,Regular Price,Sale Price\nA,Lamp,15,20,15";
     let reason = follow(&subject, three, &[]).await.unwrap_err();
     assert_contains(
@@ -161,7 +161,7 @@ async fn the_advice_for_a_further_price_leads_to_the_right_prices() {
 
 #[tokio::test]
 async fn a_russian_export_needs_no_advice() {
-    let (subject, _file) = Subject::sqlite().await;
+    let subject = Subject::sqlite().await;
     let file = "Тип,Артикул,Имя,Короткое описание,Описание,Дата окончания действия продажной цены,Цена распродажи,Базовая цена\n\
                 simple,A,Лампа,Яркая.,Из латуни.,2149-12-31,15,20";
     follow(&subject, file, &[]).await.unwrap();
@@ -173,7 +173,7 @@ async fn a_russian_export_needs_no_advice() {
 
 #[tokio::test]
 async fn a_column_under_an_unknown_header_is_not_just_called_missing() {
-    let (subject, _file) = Subject::sqlite().await;
+    let subject = Subject::sqlite().await;
     let header = "Type,SKU,Name,Short description,Description,Regular price";
     let file = format!("{header}\nsimple,A,Lamp,Bright.,Made of brass.,20");
     for (known, advice) in [

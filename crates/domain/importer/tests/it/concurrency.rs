@@ -30,7 +30,7 @@ async fn with_lock_timeout(url: &str, timeout_ms: u64) -> Subject {
 /// On one thread, so that the imports cannot continue while the other writer is not scheduled.
 #[tokio::test]
 async fn another_write_waits_for_few_products_of_several_imports() {
-    let (subject, _file) = Subject::sqlite().await;
+    let subject = Subject::sqlite().await;
     let Backend::Sqlite(sqlite) = subject.store.backend() else {
         panic!("SQLite")
     };

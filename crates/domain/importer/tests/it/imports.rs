@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use stanchion_catalog::limits::MAX_VARIANTS;
 use stanchion_catalog::{MAX_CATEGORIES, Product};
 use stanchion_importer::{EarlierLine, ImportOptions, Reason};
+use stanchion_testkit::on_both_databases;
 
 use crate::subject::Subject;
 

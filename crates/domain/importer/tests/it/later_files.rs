@@ -3,8 +3,10 @@
 use serde_json::json;
 use stanchion_catalog::Status;
 use stanchion_importer::{ImportOptions, ImportSummary, Missing};
+use stanchion_store::StoreConfig;
+use stanchion_testkit::{SqliteFile, on_both_databases};
 
-use crate::subject::Subject;
+use crate::subject::{Subject, migrate};
 
 on_both_databases! {
     only_an_export_skips_quantities_without_failing
@@ -172,7 +174,8 @@ async fn the_parts_of_an_export_can_have_different_attributes(subject: Subject) 
 
 #[tokio::test]
 async fn a_failed_withdrawal_still_lists_what_is_missing() {
-    let (subject, database) = Subject::sqlite().await;
+    let database = SqliteFile::copy_of("catalog", migrate).await;
+    let subject = Subject::open(StoreConfig::new(database.url())).await;
     fill(&subject).await;
     database.execute("CREATE TRIGGER fail BEFORE UPDATE ON stanchion_catalog_products BEGIN SELECT abs(-9223372036854775807 - 1); END");
     let missing = withdraw(&subject, "sku,name,price\nMUG,Mug,9").await;

@@ -7,6 +7,7 @@ use serde_json::Value;
 use stanchion_catalog::ListQuery;
 use stanchion_store::feed::Start;
 use stanchion_testkit::data::{retail_products, variant_products};
+use stanchion_testkit::on_both_databases;
 
 use crate::subject::Subject;
 

@@ -9,6 +9,7 @@ use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};
 use stanchion_catalog::Audience;
 use stanchion_importer::shop_file::{SheetColumns, SheetStock};
+use stanchion_testkit::on_both_databases;
 
 use crate::subject::Subject;
 
@@ -99,7 +100,7 @@ async fn a_bad_row_does_not_reject_the_other_variants(subject: Subject) {
 
 #[tokio::test]
 async fn an_export_changes_nothing_in_its_shop_and_recreates_it_in_an_empty_one() {
-    let (subject, _file) = Subject::sqlite().await;
+    let subject = Subject::sqlite().await;
     let variant = |size: &str| {
         json!({"sku": size, "options": {"Size": size, "Color": "007"}, "regular_price": 5, "enabled": size != "=1", "description": "Wide",
             "attributes": {"fit": size, "care": ["a|b", size], "tags": [size]}, "private_attributes": {"shelf": size}})
@@ -109,14 +110,14 @@ async fn an_export_changes_nothing_in_its_shop_and_recreates_it_in_an_empty_one(
     assert_eq!(subject.import(product.to_string()).await.1, []);
     let file = export(&subject).await;
     assert_eq!(counts(&subject, &file).await, [0, 0, 3, 0]);
-    let (empty, _other_file) = Subject::sqlite().await;
+    let empty = Subject::sqlite().await;
     assert_eq!(counts(&empty, &file).await, [3, 0, 0, 0]);
     assert_eq!(empty.export(false).await, subject.export(false).await);
 }
 
 #[tokio::test]
 async fn an_edit_between_the_quotes_of_an_export_does_not_store_them() {
-    let (subject, _file) = Subject::sqlite().await;
+    let subject = Subject::sqlite().await;
     let product = json!({"sku": "A", "name": "Tee", "regular_price": 5, "currency": "EUR", "description": "Soft ", "attributes": {"fit": "true"}});
     subject.import(product.to_string()).await;
     let edited = export(&subject)
@@ -181,11 +182,11 @@ async fn any_value_survives_an_export_and_an_import() {
             lines += &format!("{product}\n");
         }
     }
-    let (subject, _file) = Subject::sqlite().await;
+    let subject = Subject::sqlite().await;
     let created = subject.import(lines).await.0.created;
     assert!(created > 600, "{created}");
     let file = export(&subject).await;
-    let (empty, _other_file) = Subject::sqlite().await;
+    let empty = Subject::sqlite().await;
     assert_eq!(empty.import_sheet(&file).await.1, []);
     let copy = empty.export(false).await;
     let original = subject.export(false).await;

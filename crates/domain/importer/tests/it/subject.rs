@@ -18,7 +18,7 @@ use stanchion_importer::{
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{Migrations, Store, StoreConfig, Tx};
-use stanchion_testkit::{Database, Postgres, SqliteFile};
+use stanchion_testkit::{Database, DatabaseKind, Fixture, Postgres, TestDatabase};
 use tokio::sync::mpsc;
 
 const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_catalog::MIGRATIONS];
@@ -30,36 +30,46 @@ pub(crate) struct Subject {
     pub store: Store,
     pub catalog: Catalog,
     importer: Importer,
+    /// `None` if the test keeps the database itself.
+    _database: Option<TestDatabase>,
 }
 
-async fn migrate(url: String) {
+pub(crate) async fn migrate(url: String) {
     let store = Store::connect(StoreConfig::new(url)).await.unwrap();
     store.migrate(&MIGRATIONS).await.unwrap();
     store.close().await;
 }
 
+impl Fixture for Subject {
+    async fn on(kind: DatabaseKind) -> Self {
+        let database = TestDatabase::copy_of(kind, "catalog", migrate).await;
+        let subject = Self::open(config(&database.url())).await;
+        Self {
+            _database: Some(database),
+            ..subject
+        }
+    }
+}
+
+fn config(url: &str) -> StoreConfig {
+    StoreConfig {
+        max_connections: 4,
+        ..StoreConfig::new(url)
+    }
+}
+
 impl Subject {
-    pub(crate) async fn sqlite() -> (Self, SqliteFile) {
-        let file = SqliteFile::temporary();
-        let store = Store::connect(StoreConfig::new(file.url())).await.unwrap();
-        store.migrate(&MIGRATIONS).await.unwrap();
-        (Self::new(store).await, file)
+    pub(crate) async fn sqlite() -> Self {
+        Self::on(DatabaseKind::Sqlite).await
     }
 
     pub(crate) async fn postgres() -> (Self, Database) {
         let database = Postgres::shared().await.database("catalog", migrate).await;
-        let config = StoreConfig {
-            max_connections: 4,
-            ..StoreConfig::new(database.url())
-        };
-        (Self::open(config).await, database)
+        (Self::open(config(database.url())).await, database)
     }
 
     pub(crate) async fn open(config: StoreConfig) -> Self {
-        Self::new(Store::connect(config).await.unwrap()).await
-    }
-
-    async fn new(store: Store) -> Self {
+        let store = Store::connect(config).await.unwrap();
         store.ready().await.unwrap();
         let ids = Ids::new(Clock::system(), Entropy::system());
         let catalog = Catalog::new(&store, ids.clone());
@@ -67,6 +77,7 @@ impl Subject {
             importer: Importer::new(&store, catalog.clone(), ids),
             store,
             catalog,
+            _database: None,
         }
     }
 

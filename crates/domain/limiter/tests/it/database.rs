@@ -20,10 +20,12 @@ use stanchion_limiter::registration::Registration;
 use stanchion_limiter::{Limit, LimiterError, Rate, ServerCount};
 use stanchion_store::postgres::{query, query_as};
 use stanchion_store::{Backend as Kind, Store, StoreError};
-use stanchion_testkit::{Postgres, PostgresOptions, assert_matches, eventually};
+use stanchion_testkit::{
+    Postgres, PostgresOptions, TestDatabase, assert_matches, eventually, on_both_databases,
+};
 
 use crate::calls::{allows, assert_overflow_is_strict, check, daily, left, try_check};
-use crate::databases::{execute, on_both_databases, store};
+use crate::databases::{execute, store};
 
 const DEADLINE: Duration = Duration::from_secs(30);
 const ROOM: usize = 1_000_000;
@@ -79,22 +81,22 @@ fn earlier(mut state: Vec<u8>, by_us: i64) -> Vec<u8> {
     state
 }
 
-on_both_databases!(
-    the_database_conforms,
-    the_database_lends,
-    a_limit_that_was_created_while_the_clock_was_ahead_fills,
-    a_bucket_that_was_emptied_while_the_clock_was_ahead_refills,
-    most_checks_of_a_leased_limit_cost_no_write,
-    two_servers_admit_the_limit_and_a_lost_transaction_one_burst_more,
-    only_rows_of_full_buckets_are_deleted,
-    keys_beyond_the_bound_of_a_limit_share_a_bucket_until_others_are_full,
-    a_key_gets_one_burst_from_a_server_with_room_and_one_without,
-    registered_servers_are_counted,
-);
+on_both_databases! {
+    the_database_conforms
+    the_database_lends
+    a_limit_that_was_created_while_the_clock_was_ahead_fills
+    a_bucket_that_was_emptied_while_the_clock_was_ahead_refills
+    most_checks_of_a_leased_limit_cost_no_write
+    two_servers_admit_the_limit_and_a_lost_transaction_one_burst_more
+    only_rows_of_full_buckets_are_deleted
+    keys_beyond_the_bound_of_a_limit_share_a_bucket_until_others_are_full
+    a_key_gets_one_burst_from_a_server_with_room_and_one_without
+    registered_servers_are_counted
+}
 
-async fn the_database_conforms(url: &str) {
-    let here = store(url).await;
-    let there = store(url).await;
+async fn the_database_conforms(database: TestDatabase) {
+    let here = store(&database.url()).await;
+    let there = store(&database.url()).await;
     let subject = async || {
         clear(&here).await;
         let aged = here.clone();
@@ -110,8 +112,8 @@ async fn the_database_conforms(url: &str) {
     examine(CASES, subject).await;
 }
 
-async fn the_database_lends(url: &str) {
-    let store = store(url).await;
+async fn the_database_lends(database: TestDatabase) {
+    let store = store(&database.url()).await;
     let subject = async || {
         clear(&store).await;
         let aged = store.clone();
@@ -123,8 +125,8 @@ async fn the_database_lends(url: &str) {
     examine(LENDER_CASES, subject).await;
 }
 
-async fn a_bucket_that_was_emptied_while_the_clock_was_ahead_refills(url: &str) {
-    let store = store(url).await;
+async fn a_bucket_that_was_emptied_while_the_clock_was_ahead_refills(database: TestDatabase) {
+    let store = store(&database.url()).await;
     let database = Database::new(&store, ROOM);
     let limit = Limit::new("clock", Rate::new(1, Duration::from_mins(1)), 1).expect("a limit");
     assert!(allows(&database, &limit, "spent").await);
@@ -146,8 +148,8 @@ async fn a_bucket_that_was_emptied_while_the_clock_was_ahead_refills(url: &str) 
     }
 }
 
-async fn a_limit_that_was_created_while_the_clock_was_ahead_fills(url: &str) {
-    let store = store(url).await;
+async fn a_limit_that_was_created_while_the_clock_was_ahead_fills(database: TestDatabase) {
+    let store = store(&database.url()).await;
     crate::calls::assert_limit_from_the_future_fills(&Database::new(&store, ROOM)).await;
 }
 
@@ -174,8 +176,8 @@ impl BucketStore for Counted {
     }
 }
 
-async fn most_checks_of_a_leased_limit_cost_no_write(url: &str) {
-    let store = store(url).await;
+async fn most_checks_of_a_leased_limit_cost_no_write(database: TestDatabase) {
+    let store = store(&database.url()).await;
     let counted = Arc::new(Counted {
         database: Database::new(&store, ROOM),
         operations: AtomicU32::new(0),
@@ -211,8 +213,8 @@ async fn drain(server: Leased, limit: Limit, history: Arc<History>) {
 }
 
 /// The second half loses the transactions of the first, like a failover to a replica that has received none of them.
-async fn two_servers_admit_the_limit_and_a_lost_transaction_one_burst_more(url: &str) {
-    let stores = [store(url).await, store(url).await];
+async fn two_servers_admit_the_limit_and_a_lost_transaction_one_burst_more(database: TestDatabase) {
+    let stores = [store(&database.url()).await, store(&database.url()).await];
     let count = ServerCount::new(NonZeroU16::new(2).expect("not zero"));
     let servers = stores
         .each_ref()
@@ -237,8 +239,8 @@ async fn two_servers_admit_the_limit_and_a_lost_transaction_one_burst_more(url: 
     assert!(drain_all().await <= burst);
 }
 
-async fn only_rows_of_full_buckets_are_deleted(url: &str) {
-    let store = store(url).await;
+async fn only_rows_of_full_buckets_are_deleted(database: TestDatabase) {
+    let store = store(&database.url()).await;
     let database = Arc::new(Database::new(&store, ROOM));
     let quick = Limit::new("quick", Rate::per_second(1_000_000), 1).expect("a limit");
     let slow = Limit::new("slow", Rate::new(1, Duration::from_hours(24)), 1).expect("a limit");
@@ -267,15 +269,17 @@ async fn only_rows_of_full_buckets_are_deleted(url: &str) {
     assert!(!allows(&*database, &slow, "k").await, "this row remains");
 }
 
-async fn keys_beyond_the_bound_of_a_limit_share_a_bucket_until_others_are_full(url: &str) {
-    let buckets = Database::new(&store(url).await, 3);
+async fn keys_beyond_the_bound_of_a_limit_share_a_bucket_until_others_are_full(
+    database: TestDatabase,
+) {
+    let buckets = Database::new(&store(&database.url()).await, 3);
     let count = async || assert_eq!(buckets.prune().await.expect("pruned"), 0);
     assert_overflow_is_strict(&buckets, count).await;
 }
 
-async fn a_key_gets_one_burst_from_a_server_with_room_and_one_without(url: &str) {
-    let here = store(url).await;
-    let there = store(url).await;
+async fn a_key_gets_one_burst_from_a_server_with_room_and_one_without(database: TestDatabase) {
+    let here = store(&database.url()).await;
+    let there = store(&database.url()).await;
     let roomy = Database::new(&here, ROOM);
     let crowded = Database::new(&there, 1);
     for round in 0..30 {
@@ -290,8 +294,8 @@ async fn a_key_gets_one_burst_from_a_server_with_room_and_one_without(url: &str)
     assert!(allows(&late, &limit, "10.1.0.1").await && !allows(&late, &limit, "10.1.0.2").await);
 }
 
-async fn registered_servers_are_counted(url: &str) {
-    let store = store(url).await;
+async fn registered_servers_are_counted(database: TestDatabase) {
+    let store = store(&database.url()).await;
     let ids = Ids::new(Clock::system(), Entropy::system());
     let register = || Registration::new(&store, ids.next(), ServerCount::default());
     let first = register();

@@ -27,25 +27,3 @@ pub(crate) async fn execute(store: &Store, on_sqlite: &'static str, on_postgres:
         }
     }
 }
-
-/// Defines tests for SQLite and for PostgreSQL. Each gets the URL of an empty database.
-macro_rules! on_both_databases {
-    ($($name:ident),* $(,)?) => {
-        mod sqlite {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            async fn $name() {
-                let file = stanchion_testkit::SqliteFile::temporary();
-                super::$name(&file.url()).await;
-            })*
-        }
-        mod postgres {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            #[ignore = "needs PostgreSQL"]
-            async fn $name() {
-                let database = stanchion_testkit::Postgres::shared().await.empty_database().await;
-                super::$name(database.url()).await;
-            })*
-        }
-    };
-}
-pub(crate) use on_both_databases;

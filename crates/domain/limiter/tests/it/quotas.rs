@@ -11,10 +11,10 @@ use stanchion_limiter::registry::MIGRATIONS;
 use stanchion_limiter::{
     Check, Limit, Limiter, LimiterError, Period, Quota, Receipt, Store, StoreConfig,
 };
-use stanchion_testkit::{SqliteFile, time_zone_at_noon};
+use stanchion_testkit::{SqliteFile, TestDatabase, on_both_databases, time_zone_at_noon};
 
 use crate::calls::{allows, check, daily, left};
-use crate::databases::{on_both_databases, store};
+use crate::databases::store;
 
 const HOUR: Duration = Duration::from_hours(1);
 
@@ -32,10 +32,12 @@ async fn take(limiter: &Limiter, limit: &Limit, key: &str) -> Result<Receipt, Li
     Ok(receipt)
 }
 
-on_both_databases!(receipts_are_bounded_and_neither_they_nor_quotas_use_leases);
+on_both_databases! {
+    receipts_are_bounded_and_neither_they_nor_quotas_use_leases
+}
 
-async fn receipts_are_bounded_and_neither_they_nor_quotas_use_leases(url: &str) {
-    let database = Arc::new(Database::new(&store(url).await, 100));
+async fn receipts_are_bounded_and_neither_they_nor_quotas_use_leases(empty: TestDatabase) {
+    let database = Arc::new(Database::new(&store(&empty.url()).await, 100));
     let ids = Ids::new(Clock::system(), Entropy::system());
     let leased = Leased::new(
         database.clone(),

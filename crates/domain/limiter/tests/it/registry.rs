@@ -12,10 +12,10 @@ use stanchion_limiter::registry::{
 use stanchion_limiter::{Fallback, Limit, LimitName, Limiter, Rate};
 use stanchion_store::Store;
 use stanchion_store::feed::{Kind, Start};
-use stanchion_testkit::{assert_matches, eventually};
+use stanchion_testkit::{TestDatabase, assert_matches, eventually, on_both_databases};
 use tokio::task::JoinSet;
 
-use crate::databases::{execute, on_both_databases, store};
+use crate::databases::{execute, store};
 
 const DEADLINE: Duration = Duration::from_secs(10);
 
@@ -45,23 +45,23 @@ async fn delete(registry: &Registry, name: &str) -> i64 {
     deleted.expect("deleted")
 }
 
-on_both_databases!(
-    a_change_of_a_limit_does_not_fill_the_lost_bucket_of_an_override,
-    overrides_are_bounded_and_deleted_with_their_limit,
-    invalid_rows_are_skipped_and_can_be_deleted,
-    a_limit_is_read_as_it_was_stored,
-    a_change_can_require_a_version,
-    concurrent_edits_see_each_other,
-    a_limit_that_is_created_again_has_a_higher_version,
-    every_change_appears_once_in_the_feed,
-    one_of_several_concurrent_changes_succeeds,
-    a_change_reaches_every_server_that_follows,
-    a_limit_of_the_configuration_cannot_be_changed,
-    limits_beyond_the_bound_are_rejected,
-);
+on_both_databases! {
+    a_change_of_a_limit_does_not_fill_the_lost_bucket_of_an_override
+    overrides_are_bounded_and_deleted_with_their_limit
+    invalid_rows_are_skipped_and_can_be_deleted
+    a_limit_is_read_as_it_was_stored
+    a_change_can_require_a_version
+    concurrent_edits_see_each_other
+    a_limit_that_is_created_again_has_a_higher_version
+    every_change_appears_once_in_the_feed
+    one_of_several_concurrent_changes_succeeds
+    a_change_reaches_every_server_that_follows
+    a_limit_of_the_configuration_cannot_be_changed
+    limits_beyond_the_bound_are_rejected
+}
 
-async fn invalid_rows_are_skipped_and_can_be_deleted(url: &str) {
-    let store = store(url).await;
+async fn invalid_rows_are_skipped_and_can_be_deleted(database: TestDatabase) {
+    let store = store(&database.url()).await;
     let registry = registry(&store, Vec::new());
     let bad = limit("bad", 1);
     put(&registry, limit("good", 1)).await;
@@ -81,8 +81,8 @@ async fn invalid_rows_are_skipped_and_can_be_deleted(url: &str) {
     delete(&registry, "bad").await;
 }
 
-async fn concurrent_edits_see_each_other(url: &str) {
-    let registry = registry(&store(url).await, Vec::new());
+async fn concurrent_edits_see_each_other(database: TestDatabase) {
+    let registry = registry(&store(&database.url()).await, Vec::new());
     let name = named("a");
     drop(registry.edit(&name).await.expect("an abandoned edit"));
     let raise = async || {
@@ -97,8 +97,8 @@ async fn concurrent_edits_see_each_other(url: &str) {
     assert_eq!(stored.limit.burst(), 3);
 }
 
-async fn a_limit_is_read_as_it_was_stored(url: &str) {
-    let registry = registry(&store(url).await, Vec::new());
+async fn a_limit_is_read_as_it_was_stored(database: TestDatabase) {
+    let registry = registry(&store(&database.url()).await, Vec::new());
     let servers = Some(NonZeroU16::new(3).expect("not zero"));
     let rate = Rate::new(7, Duration::from_hours(24));
     let divided = Limit::new("c.d_e-f", rate, 1_000).and_then(|limit| limit.in_parts(4));
@@ -134,8 +134,8 @@ async fn a_limit_is_read_as_it_was_stored(url: &str) {
     assert!(is_current, "the change takes effect immediately");
 }
 
-async fn a_change_can_require_a_version(url: &str) {
-    let registry = registry(&store(url).await, Vec::new());
+async fn a_change_can_require_a_version(database: TestDatabase) {
+    let registry = registry(&store(&database.url()).await, Vec::new());
     let missing = registry.put(limit("a", 1), &Precondition::Exists).await;
     assert_matches!(missing, Err(RegistryError::Conflict { current: None }));
     let (first, _) = put(&registry, limit("a", 1)).await;
@@ -164,16 +164,16 @@ async fn a_change_can_require_a_version(url: &str) {
     assert_matches!(again, Err(RegistryError::NotFound));
 }
 
-async fn a_limit_that_is_created_again_has_a_higher_version(url: &str) {
-    let registry = registry(&store(url).await, Vec::new());
+async fn a_limit_that_is_created_again_has_a_higher_version(database: TestDatabase) {
+    let registry = registry(&store(&database.url()).await, Vec::new());
     let (first, _) = put(&registry, limit("a", 1)).await;
     let deleted = delete(&registry, "a").await;
     let (again, is_new) = put(&registry, limit("a", 1)).await;
     assert!(is_new && first.version < deleted && deleted < again.version);
 }
 
-async fn every_change_appears_once_in_the_feed(url: &str) {
-    let store = store(url).await;
+async fn every_change_appears_once_in_the_feed(database: TestDatabase) {
+    let store = store(&database.url()).await;
     let registry = registry(&store, Vec::new());
     let mut tail = store.tail("test", Start::Now).await.expect("a tail");
     let (created, _) = put(&registry, limit("a", 1)).await;
@@ -199,8 +199,8 @@ async fn every_change_appears_once_in_the_feed(url: &str) {
     assert_eq!(changes, expected);
 }
 
-async fn one_of_several_concurrent_changes_succeeds(url: &str) {
-    let registry = registry(&store(url).await, Vec::new());
+async fn one_of_several_concurrent_changes_succeeds(database: TestDatabase) {
+    let registry = registry(&store(&database.url()).await, Vec::new());
     let (first, _) = put(&registry, limit("a", 1)).await;
     let requires_first = Precondition::OneOf(vec![first.version]);
     let changes = (2..10).map(|burst| {
@@ -212,9 +212,9 @@ async fn one_of_several_concurrent_changes_succeeds(url: &str) {
     assert_eq!(results.iter().flatten().count(), 1);
 }
 
-async fn a_change_reaches_every_server_that_follows(url: &str) {
-    let here = registry(&store(url).await, Vec::new());
-    let there = registry(&store(url).await, Vec::new());
+async fn a_change_reaches_every_server_that_follows(database: TestDatabase) {
+    let here = registry(&store(&database.url()).await, Vec::new());
+    let there = registry(&store(&database.url()).await, Vec::new());
     let follower = there.clone();
     let follow = tokio::spawn(async move { follower.follow().await });
     let arrives = async |burst| {
@@ -233,8 +233,8 @@ async fn a_change_reaches_every_server_that_follows(url: &str) {
     follow.abort();
 }
 
-async fn a_limit_of_the_configuration_cannot_be_changed(url: &str) {
-    let store = store(url).await;
+async fn a_limit_of_the_configuration_cannot_be_changed(database: TestDatabase) {
+    let store = store(&database.url()).await;
     let before = registry(&store, Vec::new());
     for name in ["a", "b"] {
         put(&before, limit(name, 1)).await;
@@ -252,8 +252,8 @@ async fn a_limit_of_the_configuration_cannot_be_changed(url: &str) {
     assert_matches!(refused, Err(RegistryError::Fixed));
 }
 
-async fn limits_beyond_the_bound_are_rejected(url: &str) {
-    let store = store(url).await;
+async fn limits_beyond_the_bound_are_rejected(database: TestDatabase) {
+    let store = store(&database.url()).await;
     execute(
         &store,
         "WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 999)
@@ -271,8 +271,8 @@ async fn limits_beyond_the_bound_are_rejected(url: &str) {
     put(&registry, limit("limit-7", 2)).await;
 }
 
-async fn overrides_are_bounded_and_deleted_with_their_limit(url: &str) {
-    let store = store(url).await;
+async fn overrides_are_bounded_and_deleted_with_their_limit(database: TestDatabase) {
+    let store = store(&database.url()).await;
     let here = registry(&store, Vec::new());
     let there = registry(&store, Vec::new());
     let name = named("mails");
@@ -306,8 +306,8 @@ async fn overrides_are_bounded_and_deleted_with_their_limit(url: &str) {
     assert_eq!(here.overrides().await.expect("listed"), []);
 }
 
-async fn a_change_of_a_limit_does_not_fill_the_lost_bucket_of_an_override(url: &str) {
-    let store = store(url).await;
+async fn a_change_of_a_limit_does_not_fill_the_lost_bucket_of_an_override(database: TestDatabase) {
+    let store = store(&database.url()).await;
     let fast = |burst| Limit::new("mails", Rate::per_second(1_000_000), burst).expect("a limit");
     let slow = crate::calls::daily("mails", 9);
     put(&registry(&store, Vec::new()), fast(1)).await;

@@ -3,6 +3,7 @@
 
 use stanchion_stock::Strategy;
 use stanchion_stock::conformance::CASES;
+use stanchion_testkit::DatabaseKind;
 
 macro_rules! concurrency_cases {
     ($callback:ident) => {
@@ -37,19 +38,11 @@ macro_rules! concurrency_cases {
 /// Defines tests on both databases for the `STRATEGY` of the calling module.
 macro_rules! tests {
     ($($module:ident :: $name:ident),* $(,)?) => {
-        tests! { #[cfg(test)] sqlite $($name)* }
-        tests! { #[ignore = "needs PostgreSQL"] postgres $($name)* }
-    };
-    (#[$mark:meta] $database:ident $($name:ident)*) => {
-        mod $database {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            #[$mark]
-            async fn $name() {
-                let case = crate::conformance::CASES.iter().find(|case| case.name == stringify!($name));
-                let (subject, _database) = crate::databases::$database(super::STRATEGY).await;
-                (case.unwrap().examine)(subject).await;
-            })*
-        }
+        stanchion_testkit::on_both_databases! { $($name)* }
+
+        $(fn $name(kind: super::DatabaseKind) -> impl Future<Output = ()> {
+            super::run(stringify!($name), STRATEGY, kind)
+        })*
     };
 }
 
@@ -67,6 +60,13 @@ suite!(optimistic Optimistic concurrency_cases);
 suite!(pessimistic Pessimistic concurrency_cases);
 suite!(atomic Atomic concurrency_cases);
 
+/// Runs the case `name` on an empty ledger.
+async fn run(name: &'static str, strategy: Strategy, kind: DatabaseKind) {
+    let case = CASES.iter().find(|case| case.name == name).unwrap();
+    let (subject, _database) = crate::databases::on(kind, strategy).await;
+    (case.examine)(subject).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn slow_the_other_strategies_pass_all_cases() {
@@ -77,10 +77,8 @@ async fn slow_the_other_strategies_pass_all_cases() {
     ] {
         for case in CASES {
             eprintln!("{strategy:?}: {}", case.name);
-            let (subject, _directory) = crate::databases::sqlite(strategy).await;
-            (case.examine)(subject).await;
-            let (subject, _database) = crate::databases::postgres(strategy).await;
-            (case.examine)(subject).await;
+            run(case.name, strategy, DatabaseKind::Sqlite).await;
+            run(case.name, strategy, DatabaseKind::Postgres).await;
         }
     }
 }

@@ -5,30 +5,36 @@ use stanchion_stock::backend::DueSearch;
 use stanchion_stock::conformance::{Subject, config};
 use stanchion_stock::{Adjust, Lines, Reserve, Stock, Strategy};
 use stanchion_store::{Migrations, Store, StoreConfig};
-use stanchion_testkit::{Database, Postgres, SqliteFile, eventually};
+use stanchion_testkit::{Database, DatabaseKind, Postgres, SqliteFile, TestDatabase, eventually};
 
 const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_stock::MIGRATIONS];
 
-/// An empty ledger on SQLite, opened by two servers, and its file.
-pub(crate) async fn sqlite(strategy: Strategy) -> (Subject, SqliteFile) {
-    let file = SqliteFile::temporary();
-    (migrated(&file.url(), strategy).await, file)
+/// An empty ledger, opened by two servers, and its database.
+pub(crate) async fn on(kind: DatabaseKind, strategy: Strategy) -> (Subject, TestDatabase) {
+    let database = TestDatabase::copy_of(kind, "stock", migrate).await;
+    (subject(&database.url(), strategy).await, database)
 }
 
-/// The ledger at a URL, opened by two servers.
-pub(crate) async fn migrated(url: &str, strategy: Strategy) -> Subject {
-    open(url, 4).await.migrate(&MIGRATIONS).await.unwrap();
-    subject(url, strategy).await
+/// An empty ledger on SQLite, opened by two servers, and its file.
+pub(crate) async fn sqlite(strategy: Strategy) -> (Subject, SqliteFile) {
+    let file = SqliteFile::copy_of("stock", migrate).await;
+    (subject(&file.url(), strategy).await, file)
 }
 
 /// An empty ledger on the shared PostgreSQL server, opened by two servers.
 pub(crate) async fn postgres(strategy: Strategy) -> (Subject, Database) {
-    let server = Postgres::shared().await;
-    let migrate = |url: String| async move {
-        open(&url, 4).await.migrate(&MIGRATIONS).await.unwrap();
-    };
-    let database = server.database("stock", migrate).await;
+    let database = Postgres::shared().await.database("stock", migrate).await;
     (subject(database.url(), strategy).await, database)
+}
+
+/// The ledger at a URL, opened by two servers.
+pub(crate) async fn migrated(url: &str, strategy: Strategy) -> Subject {
+    migrate(url.to_owned()).await;
+    subject(url, strategy).await
+}
+
+async fn migrate(url: String) {
+    open(&url, 4).await.migrate(&MIGRATIONS).await.unwrap();
 }
 
 /// A ledger with a single connection, beside the one of the change feed.

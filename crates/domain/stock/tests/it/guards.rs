@@ -8,8 +8,14 @@ use stanchion_stock::{
     Release, Removed, Retention, State, StockError, Strategy, Units,
 };
 use stanchion_store::query::Query;
+use stanchion_testkit::{DatabaseKind, on_both_databases};
 
 use crate::databases::{self, receive, reserve};
+
+on_both_databases! {
+    other_writers_cannot_break_a_bound
+    old_movements_become_opening_balances
+}
 
 /// Changes of the table `stock` in their order, each with whether the database accepts it.
 ///
@@ -114,7 +120,8 @@ async fn execute(subject: &Subject, sql: &'static str) -> bool {
         .is_ok()
 }
 
-async fn other_writers_cannot_break_a_bound(subject: Subject) {
+async fn other_writers_cannot_break_a_bound(kind: DatabaseKind) {
+    let (subject, _database) = databases::on(kind, Strategy::Batched).await;
     let stock = &subject.stock;
     let limit = async |limit| {
         let sku = "A".to_owned();
@@ -185,7 +192,8 @@ async fn let_a_month_pass(subject: &Subject) {
     }
 }
 
-async fn old_movements_become_opening_balances(subject: Subject) {
+async fn old_movements_become_opening_balances(kind: DatabaseKind) {
+    let (subject, _database) = databases::on(kind, Strategy::Batched).await;
     let stock = &subject.stock;
     let retention = Retention::new(&subject.store);
     let hold = async |units| stock.reserve(reserve("A", units), None).await.unwrap().id;
@@ -283,27 +291,3 @@ async fn old_movements_become_opening_balances(subject: Subject) {
     let too_short = retention.apply(Duration::from_hours(44 * 24)).await;
     assert!(matches!(too_short, Err(StockError::Invalid(_))));
 }
-
-macro_rules! on_both_databases {
-    ($($name:ident),*) => {$(
-        mod $name {
-            #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            async fn on_sqlite() {
-                let (subject, _file) = super::databases::sqlite(super::Strategy::Batched).await;
-                super::$name(subject).await;
-            }
-
-            #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            #[ignore = "needs PostgreSQL"]
-            async fn on_postgres() {
-                let (subject, _database) = super::databases::postgres(super::Strategy::Batched).await;
-                super::$name(subject).await;
-            }
-        }
-    )*};
-}
-
-on_both_databases!(
-    other_writers_cannot_break_a_bound,
-    old_movements_become_opening_balances
-);

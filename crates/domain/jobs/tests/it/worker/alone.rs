@@ -8,11 +8,18 @@ use stanchion_jobs::{
     Context, Failure, Fence, JobStore, LeaseId, Outcome, Priority, Reason, Settlement, State,
     Worker,
 };
-use stanchion_testkit::{eventually, hold};
+use stanchion_testkit::{eventually, hold, on_both_databases};
 
 use super::bench::{
     Gate, LONG, Work, all_become, becomes, config, enqueue, handlers, queue, row, start, works,
 };
+use crate::databases::TestQueue;
+
+on_both_databases! {
+    a_worker_runs_half_as_many_jobs_beside_suspects
+    repeated_crashes_quarantine_an_input_and_no_other
+    a_suspected_job_that_another_worker_takes_blocks_no_claims
+}
 
 pub(crate) fn holder(subject: &Subject, lease_for: Duration) -> Holder {
     Holder {
@@ -71,7 +78,7 @@ struct Concurrency {
     highest_with_suspected: AtomicU32,
 }
 
-pub(super) async fn a_worker_runs_half_as_many_jobs_beside_suspects(subject: Subject) {
+async fn a_worker_runs_half_as_many_jobs_beside_suspects(TestQueue { subject, .. }: TestQueue) {
     let mut ids = Vec::new();
     for n in 0..4 {
         ids.push(enqueue(&subject, &format!("suspected {n}")).await);
@@ -107,7 +114,7 @@ pub(super) async fn a_worker_runs_half_as_many_jobs_beside_suspects(subject: Sub
     assert!(highest > 2, "the limit outlasts the suspects");
 }
 
-pub(super) async fn repeated_crashes_quarantine_an_input_and_no_other(subject: Subject) {
+async fn repeated_crashes_quarantine_an_input_and_no_other(TestQueue { subject, .. }: TestQueue) {
     // A worker dies while it runs two jobs, and then six times while it runs one of them alone.
     let poison = enqueue(&subject, "poison").await;
     let neighbor = enqueue(&subject, "neighbor").await;
@@ -159,7 +166,9 @@ async fn take_suspected(subject: &Subject, holder: Holder) -> Fence {
     fence.into_inner().unwrap()
 }
 
-pub(super) async fn a_suspected_job_that_another_worker_takes_blocks_no_claims(subject: Subject) {
+async fn a_suspected_job_that_another_worker_takes_blocks_no_claims(
+    TestQueue { subject, .. }: TestQueue,
+) {
     enqueue(&subject, "suspected").await;
     crash(&subject, 1).await;
     let fence = take_suspected(&subject, holder(&subject, LONG)).await;

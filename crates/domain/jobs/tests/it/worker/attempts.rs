@@ -9,17 +9,33 @@ use stanchion_jobs::{
     Context, Enqueued, Failure, Job, JobId, JobRow, Policy, Reason, State, Traceparent,
     UniqueScope, WorkerConfig,
 };
+use stanchion_testkit::on_both_databases;
 
 use super::bench::{
     Work, all_become, becomes, config, enqueue, enqueue_all, enqueue_several, enqueue_with,
     handlers, jobs, nothing, row, start, works,
 };
+use crate::databases::TestQueue;
+
+on_both_databases! {
+    each_job_runs_once
+    a_failing_job_is_retried_and_becomes_a_dead_letter
+    a_panic_does_not_affect_other_jobs
+    a_panic_while_reading_arguments_does_not_affect_other_jobs
+    a_panic_outside_of_the_handler_costs_a_lease_only
+    a_handler_that_panics_when_it_is_dropped_has_timed_out
+    a_handler_that_hangs_times_out
+    a_snooze_is_no_failure
+    a_handler_chooses_the_delay_of_its_retry
+    a_permanent_failure_is_not_retried
+    a_unique_job_runs_once
+}
 
 fn reasons(job: &JobRow) -> Vec<Reason> {
     job.attempts.iter().map(|attempt| attempt.reason).collect()
 }
 
-pub(super) async fn each_job_runs_once(subject: Subject) {
+async fn each_job_runs_once(TestQueue { subject, .. }: TestQueue) {
     let runs = Arc::new(Mutex::new(BTreeMap::new()));
     let seen = Arc::clone(&runs);
     let worker = works(&subject, move |what: String, context: Context| {
@@ -34,7 +50,7 @@ pub(super) async fn each_job_runs_once(subject: Subject) {
     assert_eq!(*runs.lock().unwrap(), expected);
 }
 
-pub(super) async fn a_failing_job_is_retried_and_becomes_a_dead_letter(subject: Subject) {
+async fn a_failing_job_is_retried_and_becomes_a_dead_letter(TestQueue { subject, .. }: TestQueue) {
     let worker = works(&subject, |what: String, context: Context| async move {
         assert_eq!(context.is_last_attempt(), context.attempt() == 3);
         match (&*what, context.attempt()) {
@@ -53,7 +69,7 @@ pub(super) async fn a_failing_job_is_retried_and_becomes_a_dead_letter(subject: 
     worker.stop().await;
 }
 
-pub(super) async fn a_panic_does_not_affect_other_jobs(subject: Subject) {
+async fn a_panic_does_not_affect_other_jobs(TestQueue { subject, .. }: TestQueue) {
     let worker = works(&subject, |what: String, _context: Context| async move {
         assert!(what != "panics", "no such image");
         Ok(())
@@ -95,7 +111,9 @@ impl Job for Wait {
     }
 }
 
-pub(super) async fn a_panic_while_reading_arguments_does_not_affect_other_jobs(subject: Subject) {
+async fn a_panic_while_reading_arguments_does_not_affect_other_jobs(
+    TestQueue { subject, .. }: TestQueue,
+) {
     let both = handlers::<Work>(nothing);
     let both = both.with::<Wait>(|_wait: Seconds, _context: Context| async { Ok(()) });
     let worker = start(&subject, both.unwrap(), config("one"));
@@ -113,7 +131,7 @@ async fn enqueue_hasty(subject: &Subject) -> JobId {
     enqueue_with(subject, "hasty", |job| job.policy.timeout = timeout).await
 }
 
-pub(super) async fn a_handler_that_hangs_times_out(subject: Subject) {
+async fn a_handler_that_hangs_times_out(TestQueue { subject, .. }: TestQueue) {
     let worker = works(&subject, |_what: String, context: Context| async move {
         match context.attempt() {
             1 => pending().await,
@@ -135,7 +153,9 @@ impl Drop for Bomb {
     }
 }
 
-pub(super) async fn a_handler_that_panics_when_it_is_dropped_has_timed_out(subject: Subject) {
+async fn a_handler_that_panics_when_it_is_dropped_has_timed_out(
+    TestQueue { subject, .. }: TestQueue,
+) {
     let worker = works(&subject, |_what: String, context: Context| async move {
         if context.attempt() == 1 {
             let _bomb = Bomb;
@@ -153,7 +173,7 @@ fn no_tracer(_span: &tracing::Span, _parent: &Traceparent) {
     panic!("no tracer");
 }
 
-pub(super) async fn a_panic_outside_of_the_handler_costs_a_lease_only(subject: Subject) {
+async fn a_panic_outside_of_the_handler_costs_a_lease_only(TestQueue { subject, .. }: TestQueue) {
     let config = WorkerConfig {
         link_trace: Some(no_tracer),
         lease: Duration::from_millis(400),
@@ -171,7 +191,7 @@ pub(super) async fn a_panic_outside_of_the_handler_costs_a_lease_only(subject: S
     worker.stop().await;
 }
 
-pub(super) async fn a_snooze_is_no_failure(subject: Subject) {
+async fn a_snooze_is_no_failure(TestQueue { subject, .. }: TestQueue) {
     let worker = works(&subject, |_what: String, context: Context| async move {
         match context.attempt() {
             1..=5 => Err(Failure::Snooze(Duration::from_millis(1))),
@@ -185,7 +205,7 @@ pub(super) async fn a_snooze_is_no_failure(subject: Subject) {
     worker.stop().await;
 }
 
-pub(super) async fn a_handler_chooses_the_delay_of_its_retry(subject: Subject) {
+async fn a_handler_chooses_the_delay_of_its_retry(TestQueue { subject, .. }: TestQueue) {
     let after = Duration::from_millis(300);
     let handler = move |_what: String, context: Context| async move {
         match context.attempt() {
@@ -202,7 +222,7 @@ pub(super) async fn a_handler_chooses_the_delay_of_its_retry(subject: Subject) {
     worker.stop().await;
 }
 
-pub(super) async fn a_permanent_failure_is_not_retried(subject: Subject) {
+async fn a_permanent_failure_is_not_retried(TestQueue { subject, .. }: TestQueue) {
     let worker = works(&subject, |_what: String, _context: Context| async {
         Err(Failure::permanent("there is no such product"))
     });
@@ -229,7 +249,7 @@ impl Job for Only {
     }
 }
 
-pub(super) async fn a_unique_job_runs_once(subject: Subject) {
+async fn a_unique_job_runs_once(TestQueue { subject, .. }: TestQueue) {
     let jobs = jobs(&subject);
     let mut first = None;
     for _ in 0..3 {

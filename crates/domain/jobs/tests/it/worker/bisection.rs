@@ -8,11 +8,20 @@ use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::remote::{AttemptEnd, RemoteConfig, RemoteWorkers};
 use stanchion_jobs::{Claimed, Failure, Policy, Priority, Reason, State};
 use stanchion_kernel::Clock;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{eventually, on_both_databases};
 
 use super::alone::{AT_ONCE, crash, rescued};
 use super::bench::{LONG, enqueue, enqueue_several, enqueue_with, queue, row};
 use super::remote::{self, request};
+use crate::databases::TestQueue;
+
+on_both_databases! {
+    a_crashing_job_is_the_only_dead_letter_of_ten_slots
+    a_healthy_job_survives_workers_that_are_killed
+    suspects_run_in_halves_and_keep_their_priority
+    a_suspect_reserves_one_worker_in_all_queues_for_a_while
+    leases_that_expire_one_by_one_are_one_group
+}
 
 fn server(subject: &Subject, aging: Duration) -> RemoteWorkers {
     let config = RemoteConfig {
@@ -29,7 +38,7 @@ async fn claim(server: &RemoteWorkers, worker: &str, max_jobs: u32) -> Vec<Claim
         .unwrap()
 }
 
-pub(super) async fn a_crashing_job_is_the_only_dead_letter_of_ten_slots(subject: Subject) {
+async fn a_crashing_job_is_the_only_dead_letter_of_ten_slots(TestQueue { subject, .. }: TestQueue) {
     let ids = enqueue_several(&subject, 30).await;
     let poison = ids[0];
     let mut groups = Vec::new();
@@ -56,7 +65,7 @@ pub(super) async fn a_crashing_job_is_the_only_dead_letter_of_ten_slots(subject:
     assert!(groups.windows(2).all(is_halved), "{groups:?}");
 }
 
-pub(super) async fn a_healthy_job_survives_workers_that_are_killed(subject: Subject) {
+async fn a_healthy_job_survives_workers_that_are_killed(TestQueue { subject, .. }: TestQueue) {
     let id = enqueue(&subject, "healthy").await;
     let server = server(&subject, Duration::MAX);
     for _ in 0..2 {
@@ -71,7 +80,7 @@ pub(super) async fn a_healthy_job_survives_workers_that_are_killed(subject: Subj
     }
 }
 
-pub(super) async fn suspects_run_in_halves_and_keep_their_priority(subject: Subject) {
+async fn suspects_run_in_halves_and_keep_their_priority(TestQueue { subject, .. }: TestQueue) {
     enqueue_several(&subject, 20).await;
     crash(&subject, 20).await;
     for level in [0, 0, 9] {
@@ -96,7 +105,9 @@ pub(super) async fn suspects_run_in_halves_and_keep_their_priority(subject: Subj
     assert_eq!(levels(never, "c", 100).await, [9]);
 }
 
-pub(super) async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(subject: Subject) {
+async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(
+    TestQueue { subject, .. }: TestQueue,
+) {
     let ids = enqueue_several(&subject, 3).await;
     crash(&subject, 1).await;
     for _ in 0..3 {
@@ -123,7 +134,7 @@ pub(super) async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(subj
     assert_eq!(get("main", "a").await[0].fence.job, ids[0]);
 }
 
-pub(super) async fn leases_that_expire_one_by_one_are_one_group(subject: Subject) {
+async fn leases_that_expire_one_by_one_are_one_group(TestQueue { subject, .. }: TestQueue) {
     enqueue_several(&subject, 4).await;
     let server = server(&subject, Duration::MAX);
     let longer = request("dies", 1, Duration::from_secs(2));

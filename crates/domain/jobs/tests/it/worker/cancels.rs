@@ -2,13 +2,20 @@ use std::future::pending;
 use std::sync::Arc;
 
 use stanchion_jobs::backend::Cancelled;
-use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Context, Failure, JobId, Reason, State};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{eventually, on_both_databases};
 
 use super::bench::{Gate, LONG, becomes, enqueue, nothing, row, works};
+use crate::databases::TestQueue;
 
-pub(super) async fn a_running_job_is_asked_to_stop(subject: Subject) {
+on_both_databases! {
+    a_running_job_is_asked_to_stop
+    a_handler_that_does_not_stop_is_dropped
+    a_cancelled_waiting_job_never_starts
+    progress_is_visible_while_the_job_runs
+}
+
+async fn a_running_job_is_asked_to_stop(TestQueue { subject, .. }: TestQueue) {
     let worker = works(&subject, |_what: String, context: Context| async move {
         context.cancelled().await;
         assert!(context.is_cancelled());
@@ -25,7 +32,7 @@ pub(super) async fn a_running_job_is_asked_to_stop(subject: Subject) {
     worker.stop().await;
 }
 
-pub(super) async fn a_handler_that_does_not_stop_is_dropped(subject: Subject) {
+async fn a_handler_that_does_not_stop_is_dropped(TestQueue { subject, .. }: TestQueue) {
     let worker = works(&subject, |_what: String, _context: Context| pending());
     let id = enqueue(&subject, "hangs").await;
     becomes(&subject, id, State::Running).await;
@@ -34,7 +41,7 @@ pub(super) async fn a_handler_that_does_not_stop_is_dropped(subject: Subject) {
     worker.stop().await;
 }
 
-pub(super) async fn a_cancelled_waiting_job_never_starts(subject: Subject) {
+async fn a_cancelled_waiting_job_never_starts(TestQueue { subject, .. }: TestQueue) {
     let id = enqueue(&subject, "cancelled").await;
     assert_eq!(subject.backend.cancel(id).await.unwrap(), Cancelled::Now);
     let worker = works(&subject, nothing);
@@ -47,7 +54,7 @@ pub(super) async fn a_cancelled_waiting_job_never_starts(subject: Subject) {
     assert_eq!(missing.unwrap(), Cancelled::NoJob);
 }
 
-pub(super) async fn progress_is_visible_while_the_job_runs(subject: Subject) {
+async fn progress_is_visible_while_the_job_runs(TestQueue { subject, .. }: TestQueue) {
     let gate = Gate::new();
     let inside = Arc::clone(&gate);
     let worker = works(&subject, move |_what: String, context: Context| {

@@ -1,10 +1,15 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Context, Failure, Job, JobResult, State};
+use stanchion_testkit::on_both_databases;
 
 use super::bench::{becomes, enqueue, jobs, rows, works};
+use crate::databases::TestQueue;
+
+on_both_databases! {
+    an_effect_and_its_completion_are_one
+}
 
 /// Effect of a job: a row without a unique key, so that a second effect would be visible.
 struct Effect;
@@ -18,7 +23,7 @@ impl Job for Effect {
     }
 }
 
-pub(super) async fn an_effect_and_its_completion_are_one(subject: Subject) {
+async fn an_effect_and_its_completion_are_one(TestQueue { subject, .. }: TestQueue) {
     let store = subject.store.clone();
     let queue = jobs(&subject);
     let runs = Arc::new(AtomicU32::new(0));

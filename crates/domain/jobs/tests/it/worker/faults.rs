@@ -4,13 +4,22 @@ use std::time::Duration;
 
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Context, Handler, State, WorkerConfig};
+use stanchion_testkit::on_both_databases;
 
 use super::alone::crash;
 use super::bench::{
     Work, Working, all_become, becomes, config, enqueue, enqueue_several, handlers, jobs, nothing,
     row, runner, spawn,
 };
+use crate::databases::TestQueue;
 use crate::faulty::Faulty;
+
+on_both_databases! {
+    a_result_is_stored_after_an_outage
+    a_rejected_result_does_not_affect_others
+    a_suspected_job_starts_after_the_result_of_the_one_before_is_stored
+    a_worker_continues_after_failed_claims
+}
 
 pub(super) fn faulty(subject: &Subject) -> Arc<Faulty> {
     Faulty::new(&subject.backend)
@@ -26,7 +35,7 @@ fn start(faulty: &Arc<Faulty>, handler: impl Handler<Work>) -> Working {
     spawn(runner(job_store, handlers::<Work>(handler), config))
 }
 
-pub(super) async fn a_result_is_stored_after_an_outage(subject: Subject) {
+async fn a_result_is_stored_after_an_outage(TestQueue { subject, .. }: TestQueue) {
     let faulty = faulty(&subject);
     faulty.faults.settles.store(5, Ordering::SeqCst);
     let worker = start(&faulty, nothing);
@@ -37,7 +46,7 @@ pub(super) async fn a_result_is_stored_after_an_outage(subject: Subject) {
     worker.stop().await;
 }
 
-pub(super) async fn a_rejected_result_does_not_affect_others(subject: Subject) {
+async fn a_rejected_result_does_not_affect_others(TestQueue { subject, .. }: TestQueue) {
     let faulty = faulty(&subject);
     let mut ids = enqueue_several(&subject, 20).await;
     let inside = Arc::clone(&faulty);
@@ -59,7 +68,7 @@ pub(super) async fn a_rejected_result_does_not_affect_others(subject: Subject) {
     worker.stop().await;
 }
 
-pub(super) async fn a_worker_continues_after_failed_claims(subject: Subject) {
+async fn a_worker_continues_after_failed_claims(TestQueue { subject, .. }: TestQueue) {
     let faulty = faulty(&subject);
     faulty.faults.claims.store(4, Ordering::SeqCst);
     let worker = start(&faulty, nothing);
@@ -70,8 +79,8 @@ pub(super) async fn a_worker_continues_after_failed_claims(subject: Subject) {
     assert_eq!(row(&subject, left).await.state, State::Waiting);
 }
 
-pub(super) async fn a_suspected_job_starts_after_the_result_of_the_one_before_is_stored(
-    subject: Subject,
+async fn a_suspected_job_starts_after_the_result_of_the_one_before_is_stored(
+    TestQueue { subject, .. }: TestQueue,
 ) {
     let ids = enqueue_several(&subject, 2).await;
     crash(&subject, 2).await;

@@ -8,7 +8,7 @@ use stanchion_jobs::{Context, JobsError, State, Worker, WorkerConfig};
 use stanchion_kernel::Clock;
 use stanchion_store::TxKind;
 use stanchion_store::postgres::script;
-use stanchion_testkit::{eventually, hold};
+use stanchion_testkit::{eventually, hold, on_both_databases};
 use tokio::sync::oneshot;
 
 use super::alone::{claim, crash, holder};
@@ -16,7 +16,14 @@ use super::bench::{
     Gate, LONG, Work, becomes, config, enqueue, enqueue_several, gated, handlers, nothing, queue,
     row, runner, spawn, start, works,
 };
+use crate::databases::TestQueue;
 use crate::faulty::Faulty;
+
+on_both_databases! {
+    a_lease_is_kept_while_all_async_threads_are_blocked
+    a_worker_that_lost_its_lease_changes_nothing
+    no_lease_is_lost_while_the_database_is_blocked
+}
 
 const LEASE: Duration = Duration::from_secs(2);
 
@@ -28,7 +35,7 @@ fn rescuer() -> WorkerConfig {
     }
 }
 
-pub(super) async fn a_lease_is_kept_while_all_async_threads_are_blocked(subject: Subject) {
+async fn a_lease_is_kept_while_all_async_threads_are_blocked(TestQueue { subject, .. }: TestQueue) {
     // A gap in these ticks shows that no thread was free.
     let longest_gap = Arc::new(Mutex::new(Duration::ZERO));
     let gap = Arc::clone(&longest_gap);
@@ -72,7 +79,7 @@ pub(super) async fn a_lease_is_kept_while_all_async_threads_are_blocked(subject:
     other.stop().await;
 }
 
-pub(super) async fn a_worker_that_lost_its_lease_changes_nothing(subject: Subject) {
+async fn a_worker_that_lost_its_lease_changes_nothing(TestQueue { subject, .. }: TestQueue) {
     let gate = Gate::new();
     let (told, result) = oneshot::channel();
     let inside = (Arc::clone(&gate), subject.store.clone());
@@ -124,7 +131,7 @@ async fn block_database(subject: &Subject) {
     tx.rollback().await.unwrap();
 }
 
-pub(super) async fn no_lease_is_lost_while_the_database_is_blocked(subject: Subject) {
+async fn no_lease_is_lost_while_the_database_is_blocked(TestQueue { subject, .. }: TestQueue) {
     let hasty = |n| WorkerConfig {
         scan: Duration::from_millis(5),
         name: Worker::new(&format!("rescuer {n}")).unwrap(),

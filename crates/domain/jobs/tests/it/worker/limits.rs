@@ -8,13 +8,21 @@ use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::remote::{ClaimRequest, RemoteConfig};
 use stanchion_jobs::{Context, Job, Rate, RunAt, State, WorkerConfig};
 use stanchion_kernel::Clock;
-use stanchion_testkit::within;
+use stanchion_testkit::{on_both_databases, within};
 
 use super::bench::{
     LONG, Work, all_become, becomes, config, enqueue_all, enqueue_several, handlers, jobs, nothing,
     queue, row, start,
 };
 use super::remote::{request, server};
+use crate::databases::TestQueue;
+
+on_both_databases! {
+    a_tenant_with_many_jobs_leaves_the_workers_to_the_others
+    a_worker_admits_a_delayed_job
+    a_worker_wakes_for_each_token
+    waiting_requests_wake_for_each_token
+}
 
 /// A job of a tenant, who may run two at once.
 struct OfTenant;
@@ -45,7 +53,9 @@ async fn put_rate(subject: &Subject) {
     assert!(subject.backend.put_rate(queue("main"), rate).await.unwrap());
 }
 
-pub(super) async fn a_tenant_with_many_jobs_leaves_the_workers_to_the_others(subject: Subject) {
+async fn a_tenant_with_many_jobs_leaves_the_workers_to_the_others(
+    TestQueue { subject, .. }: TestQueue,
+) {
     enqueue_all::<OfTenant>(&subject, std::iter::repeat_n("large".to_owned(), 2000)).await;
     let small =
         enqueue_all::<OfTenant>(&subject, std::iter::repeat_n("small".to_owned(), 10)).await;
@@ -69,7 +79,7 @@ pub(super) async fn a_tenant_with_many_jobs_leaves_the_workers_to_the_others(sub
     worker.abort_tasks().await;
 }
 
-pub(super) async fn a_worker_admits_a_delayed_job(subject: Subject) {
+async fn a_worker_admits_a_delayed_job(TestQueue { subject, .. }: TestQueue) {
     let mut job = jobs(&subject).job::<OfTenant>(&"a".to_owned()).unwrap();
     job.run_at = RunAt::After(Duration::from_millis(200));
     let id = job.id;
@@ -80,7 +90,7 @@ pub(super) async fn a_worker_admits_a_delayed_job(subject: Subject) {
     worker.stop().await;
 }
 
-pub(super) async fn a_worker_wakes_for_each_token(subject: Subject) {
+async fn a_worker_wakes_for_each_token(TestQueue { subject, .. }: TestQueue) {
     put_rate(&subject).await;
     let ids = enqueue_several(&subject, 6).await;
     let began = subject.backend.now().await.unwrap();
@@ -91,7 +101,7 @@ pub(super) async fn a_worker_wakes_for_each_token(subject: Subject) {
     worker.stop().await;
 }
 
-pub(super) async fn waiting_requests_wake_for_each_token(subject: Subject) {
+async fn waiting_requests_wake_for_each_token(TestQueue { subject, .. }: TestQueue) {
     put_rate(&subject).await;
     let mut ids = enqueue_several(&subject, 6).await;
     let config = RemoteConfig {

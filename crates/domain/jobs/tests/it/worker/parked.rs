@@ -1,10 +1,17 @@
 use stanchion_jobs::backend::Requeue;
-use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Args, Context, Failure, Job, Reason, State, WorkerConfig};
+use stanchion_testkit::on_both_databases;
 
 use super::bench::{
     Work, becomes, config, enqueue, enqueue_with, handlers, jobs, nothing, queue, row, start, works,
 };
+use crate::databases::TestQueue;
+
+on_both_databases! {
+    a_job_of_an_unknown_kind_waits_for_a_worker_that_knows_it
+    a_parked_job_waits_for_a_worker_of_its_queue
+    a_job_with_unreadable_arguments_can_be_requeued_with_others
+}
 
 /// A kind that the first worker does not know.
 struct Rare;
@@ -18,7 +25,9 @@ impl Job for Rare {
     }
 }
 
-pub(super) async fn a_job_of_an_unknown_kind_waits_for_a_worker_that_knows_it(subject: Subject) {
+async fn a_job_of_an_unknown_kind_waits_for_a_worker_that_knows_it(
+    TestQueue { subject, .. }: TestQueue,
+) {
     let first = works(&subject, nothing);
     let rare = jobs(&subject).enqueue::<Rare>(None, &String::new()).await;
     let rare = rare.unwrap().id();
@@ -35,7 +44,7 @@ pub(super) async fn a_job_of_an_unknown_kind_waits_for_a_worker_that_knows_it(su
     second.stop().await;
 }
 
-pub(super) async fn a_parked_job_waits_for_a_worker_of_its_queue(subject: Subject) {
+async fn a_parked_job_waits_for_a_worker_of_its_queue(TestQueue { subject, .. }: TestQueue) {
     let rare = |name| {
         enqueue_with(&subject, "rare", move |job| {
             job.kind = Rare::KIND.parse().unwrap();
@@ -75,7 +84,9 @@ impl Job for OldWork {
     }
 }
 
-pub(super) async fn a_job_with_unreadable_arguments_can_be_requeued_with_others(subject: Subject) {
+async fn a_job_with_unreadable_arguments_can_be_requeued_with_others(
+    TestQueue { subject, .. }: TestQueue,
+) {
     let worker = works(&subject, |what: String, _context: Context| async move {
         assert_eq!(what, "fixed");
         Ok::<(), Failure>(())

@@ -14,7 +14,7 @@ use stanchion_jobs::{
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::postgres::query;
 use stanchion_store::{StoreError, TxKind};
-use stanchion_testkit::{assert_matches, hold};
+use stanchion_testkit::{assert_matches, hold, on_both_databases};
 use tokio_util::sync::CancellationToken;
 
 use super::alone::{claim, crash, holder};
@@ -23,7 +23,20 @@ use super::bench::{
     queue, row, start, works,
 };
 use super::faults::faulty;
+use crate::databases::TestQueue;
 use crate::faulty::Faulty;
+
+on_both_databases! {
+    concurrent_reports_share_their_commits
+    a_rejected_report_does_not_affect_others
+    a_new_server_waits_a_whole_lease_for_heartbeats
+    a_stopping_server_ends_no_leases
+    a_heartbeat_keeps_the_duration_of_its_lease
+    a_worker_without_kinds_gets_suspected_and_parked_jobs
+    a_parked_job_of_a_known_kind_keeps_its_place
+    only_the_first_completion_within_reach_counts
+    a_completion_frees_the_unique_key_and_clears_the_input
+}
 
 const JOBS: usize = 40;
 
@@ -51,7 +64,7 @@ async fn claimed(subject: &Subject) -> (Arc<Faulty>, RemoteWorkers, Vec<Fence>) 
     (faulty, remote, fences)
 }
 
-pub(super) async fn concurrent_reports_share_their_commits(subject: Subject) {
+async fn concurrent_reports_share_their_commits(TestQueue { subject, .. }: TestQueue) {
     let (faulty, remote, fences) = claimed(&subject).await;
     let renew = |fence: &Fence| remote.heartbeat(*fence, None, None);
     try_join_all(fences.iter().map(renew)).await.unwrap();
@@ -71,7 +84,7 @@ pub(super) async fn concurrent_reports_share_their_commits(subject: Subject) {
     }
 }
 
-pub(super) async fn a_rejected_report_does_not_affect_others(subject: Subject) {
+async fn a_rejected_report_does_not_affect_others(TestQueue { subject, .. }: TestQueue) {
     let (faulty, remote, fences) = claimed(&subject).await;
     faulty.faults.reject(fences[7].job);
     let results = remote
@@ -123,7 +136,7 @@ async fn locked_jobs_delay_no_other_results_on_postgres() {
     worker.stop().await;
 }
 
-pub(super) async fn a_new_server_waits_a_whole_lease_for_heartbeats(subject: Subject) {
+async fn a_new_server_waits_a_whole_lease_for_heartbeats(TestQueue { subject, .. }: TestQueue) {
     let lease = Duration::from_secs(1);
     let id = enqueue(&subject, "long").await;
     let request = claim(holder(&subject, lease), 1);
@@ -141,7 +154,7 @@ pub(super) async fn a_new_server_waits_a_whole_lease_for_heartbeats(subject: Sub
     server.stop().await;
 }
 
-pub(super) async fn a_stopping_server_ends_no_leases(subject: Subject) {
+async fn a_stopping_server_ends_no_leases(TestQueue { subject, .. }: TestQueue) {
     let gate = Gate::new();
     let server = works(&subject, gated(&gate));
     enqueue(&subject, "delays the stop").await;
@@ -158,7 +171,7 @@ pub(super) async fn a_stopping_server_ends_no_leases(subject: Subject) {
     assert_eq!(row(&subject, id).await.state, State::Running);
 }
 
-pub(super) async fn a_heartbeat_keeps_the_duration_of_its_lease(subject: Subject) {
+async fn a_heartbeat_keeps_the_duration_of_its_lease(TestQueue { subject, .. }: TestQueue) {
     let (_, remote, fences) = claimed(&subject).await;
     let before = subject.backend.now().await.unwrap();
     remote.heartbeat(fences[0], None, None).await.unwrap();
@@ -166,7 +179,9 @@ pub(super) async fn a_heartbeat_keeps_the_duration_of_its_lease(subject: Subject
     assert!(until.since(before) >= LONG);
 }
 
-pub(super) async fn a_worker_without_kinds_gets_suspected_and_parked_jobs(subject: Subject) {
+async fn a_worker_without_kinds_gets_suspected_and_parked_jobs(
+    TestQueue { subject, .. }: TestQueue,
+) {
     enqueue(&subject, "suspected").await;
     crash(&subject, 1).await;
     let (clock, hand) = Clock::manual(subject.backend.now().await.unwrap());
@@ -181,7 +196,7 @@ pub(super) async fn a_worker_without_kinds_gets_suspected_and_parked_jobs(subjec
     }
 }
 
-pub(super) async fn a_parked_job_of_a_known_kind_keeps_its_place(subject: Subject) {
+async fn a_parked_job_of_a_known_kind_keeps_its_place(TestQueue { subject, .. }: TestQueue) {
     let ids = enqueue_several(&subject, 2).await;
     let remote = server(
         subject.backend.clone(),
@@ -201,7 +216,7 @@ pub(super) async fn a_parked_job_of_a_known_kind_keeps_its_place(subject: Subjec
     }
 }
 
-pub(super) async fn only_the_first_completion_within_reach_counts(subject: Subject) {
+async fn only_the_first_completion_within_reach_counts(TestQueue { subject, .. }: TestQueue) {
     let id = enqueue(&subject, "twice").await;
     let remote = server(
         subject.backend.clone(),
@@ -232,7 +247,9 @@ pub(super) async fn only_the_first_completion_within_reach_counts(subject: Subje
     assert_eq!(row(&subject, id).await.result, completion(1).result);
 }
 
-pub(super) async fn a_completion_frees_the_unique_key_and_clears_the_input(subject: Subject) {
+async fn a_completion_frees_the_unique_key_and_clears_the_input(
+    TestQueue { subject, .. }: TestQueue,
+) {
     let unique = |job: &mut NewJob| {
         job.unique = Some(Unique {
             key: [1; 32],

@@ -1,17 +1,21 @@
 use stanchion_jobs::backend::ScheduleRow;
-use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Schedule, State};
 use stanchion_kernel::Timestamp;
 use stanchion_store::Store;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{eventually, on_both_databases};
 
 use super::bench::{
     LONG, Work, all_become, config, enqueue_several, handlers, nothing, rows, runner, spawn,
 };
+use crate::databases::TestQueue;
+
+on_both_databases! {
+    two_workers_run_a_schedule_once
+}
 
 const DAY_US: i64 = 24 * 60 * 60 * 1_000_000;
 
-pub(super) async fn two_workers_run_a_schedule_once(subject: Subject) {
+async fn two_workers_run_a_schedule_once(TestQueue { subject, .. }: TestQueue) {
     // Several times were missed, of which only the last is made up for. The next one is a year away.
     let now = subject.backend.now().await.unwrap();
     let missed = Timestamp::from_micros(now.as_micros() - 1000 * DAY_US);

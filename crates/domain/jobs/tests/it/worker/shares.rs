@@ -2,19 +2,24 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::share::SHARES_PERMILLE;
 use stanchion_jobs::{Context, Failure, Job, NewJob, Priority, State, Weight, WorkerConfig};
-use stanchion_testkit::{eventually, hold};
+use stanchion_testkit::{eventually, hold, on_both_databases};
 
 use super::bench::{LONG, Work, becomes, config, enqueue_all, handlers, jobs, start, works};
+use crate::databases::TestQueue;
+
+on_both_databases! {
+    every_priority_gets_its_share_of_the_completions
+    jobs_that_do_not_fit_wait
+}
 
 /// Number of waiting jobs of each priority.
 const EACH: usize = 150;
 /// Number of completions that are checked; no priority becomes empty during these.
 const CHECKED: usize = 300;
 
-pub(super) async fn every_priority_gets_its_share_of_the_completions(subject: Subject) {
+async fn every_priority_gets_its_share_of_the_completions(TestQueue { subject, .. }: TestQueue) {
     let jobs = jobs(&subject);
     for priority in Priority::all() {
         let new = (0..EACH).map(|n| NewJob {
@@ -66,7 +71,7 @@ impl Job for Heavy {
     }
 }
 
-pub(super) async fn jobs_that_do_not_fit_wait(subject: Subject) {
+async fn jobs_that_do_not_fit_wait(TestQueue { subject, .. }: TestQueue) {
     let running = Arc::new(AtomicU32::new(0));
     let peak = Arc::new(AtomicU32::new(0));
     let now = Arc::clone(&running);

@@ -1,15 +1,22 @@
 use std::future::pending;
 use std::time::Duration;
 
-use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Context, Failure, Reason, State, WorkerConfig};
+use stanchion_testkit::on_both_databases;
 
 use super::bench::{
     Gate, Work, all_become, becomes, config, enqueue, enqueue_several, gated, handlers, nothing,
     row, start, works,
 };
+use crate::databases::TestQueue;
 
-pub(super) async fn a_stopping_worker_lets_its_jobs_end(subject: Subject) {
+on_both_databases! {
+    a_stopping_worker_lets_its_jobs_end
+    a_stopping_worker_returns_jobs_without_a_failure
+    the_jobs_of_a_vanished_worker_return_to_the_queue
+}
+
+async fn a_stopping_worker_lets_its_jobs_end(TestQueue { subject, .. }: TestQueue) {
     let gate = Gate::new();
     let worker = works(&subject, gated(&gate));
     let running = enqueue_several(&subject, 3).await;
@@ -24,7 +31,7 @@ pub(super) async fn a_stopping_worker_lets_its_jobs_end(subject: Subject) {
     assert_eq!(row(&subject, late).await.state, State::Waiting);
 }
 
-pub(super) async fn a_stopping_worker_returns_jobs_without_a_failure(subject: Subject) {
+async fn a_stopping_worker_returns_jobs_without_a_failure(TestQueue { subject, .. }: TestQueue) {
     let impatient = WorkerConfig {
         grace: Duration::from_millis(50),
         ..config("one")
@@ -55,7 +62,7 @@ pub(super) async fn a_stopping_worker_returns_jobs_without_a_failure(subject: Su
     next.stop().await;
 }
 
-pub(super) async fn the_jobs_of_a_vanished_worker_return_to_the_queue(subject: Subject) {
+async fn the_jobs_of_a_vanished_worker_return_to_the_queue(TestQueue { subject, .. }: TestQueue) {
     let worker = works(&subject, |_what: String, _context: Context| pending());
     let ids = enqueue_several(&subject, 3).await;
     all_become(&subject, &ids, State::Running).await;
