@@ -4,7 +4,7 @@ use crate::seeds::{on_each, seeds};
 
 #[test]
 fn the_concurrency_limit_keeps_goodput_and_latency_in_every_case() {
-    on_each(seeds(30), |seed| {
+    on_each(seeds(6, 30), |seed| {
         for case in Case::ALL {
             run(case, seed, None).unwrap_or_else(|breach| panic!("{breach}"));
         }

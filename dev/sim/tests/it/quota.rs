@@ -4,7 +4,7 @@ use crate::seeds::{assert_no_breach, on_each, seeds};
 
 #[test]
 fn no_seed_grants_more_or_less_than_a_quota() {
-    on_each(seeds(100), |seed| assert_no_breach(run(seed, None)));
+    on_each(seeds(20, 100), |seed| assert_no_breach(run(seed, None)));
 }
 
 #[test]

@@ -2,9 +2,6 @@ use stanchion_sim::autoscale::{History, Profile, Simulation, Wrong, check};
 
 use crate::seeds::{assert_reproducible, seeds};
 
-/// Number of seeds for each profile in a test run. `.ci/release` runs 100.
-const SEEDS: u64 = 10;
-
 pub(super) fn run(seed: u64, profile: Profile, wrong: Option<Wrong>) -> History {
     Simulation {
         seed,
@@ -16,7 +13,7 @@ pub(super) fn run(seed: u64, profile: Profile, wrong: Option<Wrong>) -> History 
 
 #[test]
 fn the_workers_follow_every_load_without_overshoot_or_oscillation() {
-    for seed in seeds(SEEDS) {
+    for seed in seeds(2, 10) {
         for profile in Profile::ALL {
             if let Err(breach) = check(&run(seed, profile, None)) {
                 panic!("{profile:?} {breach}\nSTANCHION_SIM_SEED={seed} runs it alone");

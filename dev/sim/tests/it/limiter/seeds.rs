@@ -1,29 +1,28 @@
+use std::ops::Range;
+
 use stanchion_sim::limiter::{History, Simulation, Store, check};
 
 use crate::seeds::{assert_no_breach, assert_reproducible, on_each, seeds};
-
-/// Number of seeds in a test run. `.ci/release` runs 1,000.
-const SEEDS: u64 = 60;
 
 pub(super) fn run(seed: u64, store: Store) -> History {
     let wrong = None;
     Simulation { seed, store, wrong }.run()
 }
 
-fn keeps_the_limit(store: Store, count: u64) {
-    on_each(seeds(count), |seed| {
+fn keeps_the_limit(store: Store, seeds: Range<u64>) {
+    on_each(seeds, |seed| {
         assert_no_breach(check(&run(seed, store)));
     });
 }
 
 #[test]
 fn no_seed_admits_more_than_the_limits_or_loses_what_they_give() {
-    keeps_the_limit(Store::Redis, SEEDS);
+    keeps_the_limit(Store::Redis, seeds(12, 60));
 }
 
 #[test]
 fn no_seed_breaks_the_promise_of_buckets_in_a_database() {
-    keeps_the_limit(Store::Database, SEEDS / 2);
+    keeps_the_limit(Store::Database, seeds(6, 30));
 }
 
 #[test]

@@ -1,12 +1,26 @@
 use stanchion_sim::stock::{Simulation, Wrong, check};
 
+use crate::seeds::known_first;
+
 /// Number of seeds within which the oracle must detect each fault.
 const SEEDS: u64 = 40;
+
+/// Returns a seed that shows a fault.
+fn known_seed(wrong: Wrong) -> u64 {
+    match wrong {
+        Wrong::SettlesStaleLines | Wrong::ReservesAtOneLocation => 2,
+        Wrong::CountsAsOfArrival => 3,
+        Wrong::ShipsFromAnotherLocation | Wrong::ConfirmsMissingUnits => 5,
+        Wrong::ChecksEachLineAlone => 8,
+        Wrong::MovesHoldsUnchecked => 13,
+        _ => 0,
+    }
+}
 
 #[test]
 fn the_oracle_detects_every_wrong_database_within_a_few_seeds() {
     for wrong in Wrong::ALL {
-        let mut seeds = 0..SEEDS;
+        let mut seeds = known_first(&[known_seed(wrong)], SEEDS);
         let is_detected = seeds.any(|seed| {
             let wrong = Some(wrong);
             check(&Simulation { seed, wrong }.run()).is_err()

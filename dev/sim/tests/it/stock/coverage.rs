@@ -5,8 +5,12 @@ use stanchion_stock::command::{Action, Step};
 use stanchion_stock::{Counted, Outcome, Refusal, Reservation, State, StockError};
 use stanchion_store::StoreError;
 
+use crate::seeds::known_first;
+
 /// Number of seeds within which every listed event must happen.
 const SEEDS: u64 = 400;
+/// Seeds that have all listed events between them.
+const KNOWN_SEEDS: [u64; 8] = [7, 18, 25, 29, 42, 48, 87, 114];
 
 const EVENTS: &[&str] = &[
     "adjusted at a version",
@@ -100,7 +104,7 @@ const EVENTS: &[&str] = &[
 #[test]
 fn the_seeds_cover_all_events() {
     let mut met = BTreeSet::new();
-    for seed in 0..SEEDS {
+    for seed in known_first(&KNOWN_SEEDS, SEEDS) {
         for event in &(Simulation { seed, wrong: None }).run().events {
             match event {
                 Event::Fault { what, .. } => met.extend([*what]),

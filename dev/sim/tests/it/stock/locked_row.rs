@@ -8,12 +8,9 @@ use stanchion_stock::{Counted, StockError};
 
 use crate::seeds::{assert_no_breach, on_each, seeds};
 
-/// Number of seeds in a test run. `.ci/release` runs 1,000.
-const SEEDS: u64 = 30;
-
 #[test]
 fn a_row_that_another_client_has_locked_delays_only_its_own_sku() {
-    on_each(seeds(SEEDS), |seed| {
+    on_each(seeds(6, 30), |seed| {
         let history = Simulation { seed, wrong: None }.run_beside_a_locked_row();
         assert_no_breach(check(&history));
         let mut requests = BTreeMap::new();

@@ -4,16 +4,17 @@ use std::sync::Mutex;
 use stanchion_sim::Breach;
 use stanchion_sim::stock::{Month, ShopFault};
 use stanchion_testkit::month::Summary;
+use stanchion_testkit::small_or_large;
 
-use crate::seeds::{assert_no_breach, on_each, seeds};
+use crate::seeds::{assert_no_breach, known_first, on_each, seeds};
 
-/// Number of seeds in a test run. `.ci/release` runs 1,000.
+/// Number of seeds in a large run, and within which a search must succeed.
 const SEEDS: u64 = 10;
 
 /// Runs a month for each seed, and prints the totals.
 fn run_months(fault: Option<ShopFault>) -> BTreeMap<u64, Summary> {
     let months = Mutex::new(BTreeMap::new());
-    on_each(seeds(SEEDS), |seed| {
+    on_each(seeds(2, SEEDS), |seed| {
         let summary = Month { seed, fault }.run();
         months.lock().expect("a lock").insert(seed, summary);
     });
@@ -45,7 +46,7 @@ fn a_month_of_a_shop_matches_its_shelves() {
 #[test]
 fn a_shop_that_ships_on_confirmation_sells_units_that_do_not_exist() {
     let fault = Some(ShopFault::ShipsOnConfirmation);
-    for seed in 0..SEEDS {
+    for seed in 0..small_or_large(1, SEEDS) {
         assert!(Month { seed, fault }.run().missing > 0, "seed {seed}");
     }
 }
@@ -97,7 +98,7 @@ fn the_months_cover_all_events() {
         "till",
         "write-off",
     ]);
-    let is_covered = (0..SEEDS).any(|seed| {
+    let is_covered = known_first(&[5], SEEDS).any(|seed| {
         let month = Month { seed, fault: None }.run();
         missed.retain(|event| !month.happened.contains(*event));
         missed.is_empty()

@@ -2,12 +2,9 @@ use stanchion_sim::stock::{Simulation, check};
 
 use crate::seeds::{assert_no_breach, assert_reproducible, on_each, seeds};
 
-/// Number of seeds in a test run. `.ci/release` runs 1,000.
-const SEEDS: u64 = 100;
-
 #[test]
 fn every_response_matches_the_oracle_with_every_seed() {
-    on_each(seeds(SEEDS), |seed| {
+    on_each(seeds(20, 100), |seed| {
         assert_no_breach(check(&Simulation { seed, wrong: None }.run()));
     });
 }
