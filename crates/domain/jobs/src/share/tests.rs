@@ -2,6 +2,7 @@ use std::collections::{HashMap, VecDeque};
 
 use proptest::prelude::*;
 use stanchion_kernel::Timestamp;
+use stanchion_testkit::small_or_large;
 
 use super::*;
 use crate::backend::Throttled;
@@ -183,7 +184,7 @@ fn lead(shares: &Shares, (name, priority): &Source) -> u64 {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(48))]
+    #![proptest_config(ProptestConfig::with_cases(small_or_large(12, 48)))]
     #[test]
     fn every_priority_gets_its_share_over_a_long_run_from_any_start(
         queues in 1..3_usize,

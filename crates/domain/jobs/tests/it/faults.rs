@@ -14,16 +14,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Direction, Postgres, PostgresOptions, Proxy};
+use stanchion_testkit::{Direction, Postgres, PostgresOptions, Proxy, small_or_large};
 
 use self::actions::{Fault, Setup, Storage};
 use self::observer::Observer;
 use self::producer::Producer;
 use self::workers::Workers;
 
-/// Minimum number of jobs. One in a hundred is poison. `STANCHION_JOBS_FAULT_JOBS` sets another number.
-const JOBS_ON_POSTGRES: u64 = 6_000;
-const JOBS_ON_SQLITE: u64 = 4_000;
 const WORKERS: usize = 3;
 /// Time limit that is never reached if all is well.
 const LONG: Duration = Duration::from_mins(1);
@@ -48,6 +45,7 @@ const ON_SQLITE: &[Fault] = &[
     Fault::Killed(2),
 ];
 
+/// Returns the minimum number of jobs, which `STANCHION_JOBS_FAULT_JOBS` can set. One in a hundred is poison.
 fn jobs(default: u64) -> u64 {
     match std::env::var("STANCHION_JOBS_FAULT_JOBS") {
         Ok(jobs) => jobs.parse().expect("STANCHION_JOBS_FAULT_JOBS is a number"),
@@ -116,7 +114,7 @@ async fn every_effect_happens_once_under_faults_of_workers_postgres_and_connecti
             proxies: proxies.into(),
         },
     };
-    check(setup, producer, ON_POSTGRES, JOBS_ON_POSTGRES).await;
+    check(setup, producer, ON_POSTGRES, small_or_large(600, 6_000)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -124,8 +122,9 @@ async fn every_effect_happens_once_under_faults_of_workers_and_the_disk_on_sqlit
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("jobs.db");
     let url = format!("sqlite:{}", file.display());
+    let default_jobs = small_or_large(600, 4_000);
     // Enough for all jobs, unless the fault fills the file.
-    let max_bytes = (32 << 20) + jobs(JOBS_ON_SQLITE) * 4096;
+    let max_bytes = (32 << 20) + jobs(default_jobs) * 4096;
     let observer = Observer::open(&url, max_bytes).await;
     let producer = Producer::open(&url, max_bytes).await;
     let workers = Workers::start(WORKERS, move |_worker, name| {
@@ -136,5 +135,5 @@ async fn every_effect_happens_once_under_faults_of_workers_and_the_disk_on_sqlit
         workers,
         storage: Storage::Sqlite { file, max_bytes },
     };
-    check(setup, producer, ON_SQLITE, JOBS_ON_SQLITE).await;
+    check(setup, producer, ON_SQLITE, default_jobs).await;
 }

@@ -14,7 +14,7 @@ use stanchion_jobs::{
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{Store, StoreConfig, StoreError};
-use stanchion_testkit::{Database, assert_matches};
+use stanchion_testkit::{Database, assert_matches, small_or_large};
 use tokio_util::sync::CancellationToken;
 
 use crate::databases;
@@ -198,6 +198,8 @@ async fn a_server_that_claims_can_count_and_others_can_after_the_snapshot() {
 async fn running_jobs_are_counted_whatever_the_length_of_their_leases() {
     // These dead leases end later than the new ones.
     let rows = RUNNING.replace("now() - (1 + random())", "now() + (1 + random() / 60)");
+    // No statement has to time out here, so few rows are enough.
+    let rows = rows.replace("300000", small_or_large("10000", "300000"));
     let (database, _snapshot) = with_snapshot(&rows).await;
     let server = server(&database, LONG).await;
     for (lease, lease_for) in [(1, 90 * LONG), (2, 80 * LONG), (3, LONG)] {

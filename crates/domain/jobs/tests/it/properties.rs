@@ -17,7 +17,7 @@ use stanchion_jobs::{
 };
 use stanchion_kernel::{Clock, Entropy, ManualClock, Timestamp};
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::SqliteFile;
+use stanchion_testkit::{SqliteFile, small_or_large};
 
 const LEASE: Duration = Duration::from_secs(8);
 /// Longer than every lease and delay.
@@ -105,7 +105,7 @@ struct Queue {
 
 impl Queue {
     async fn new() -> Self {
-        let file = SqliteFile::temporary();
+        let file = SqliteFile::copy_of("jobs", crate::databases::migrate).await;
         let (clock, time) = Clock::manual(Timestamp::from_micros(1_700_000_000_000_000));
         let config = StoreConfig {
             max_connections: 1,
@@ -302,7 +302,7 @@ impl Queue {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 48, max_shrink_iters: 200, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: small_or_large(16, 48), max_shrink_iters: 200, ..ProptestConfig::default() })]
 
     #[test]
     fn jobs_make_only_the_transitions_of_the_table_and_all_end(steps in steps()) {

@@ -2,6 +2,7 @@
 //! a few lines. Time passes in steps of an hour.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,11 +14,10 @@ use stanchion_jobs::{
 use stanchion_kernel::{Clock, Entropy, Ids, ManualClock, Timestamp};
 use stanchion_store::postgres::script;
 use stanchion_store::{Backend, Store, StoreConfig};
-use stanchion_testkit::SqliteFile;
+use stanchion_testkit::{SqliteFile, small_or_large};
 
 use crate::databases;
 
-const SEEDS: u64 = 3;
 const STEPS: usize = 150;
 const HOUR: Duration = Duration::from_hours(1);
 const LEASE: Duration = Duration::from_mins(90);
@@ -342,6 +342,10 @@ impl Simulation {
     }
 }
 
+fn seeds() -> Range<u64> {
+    small_or_large(0..1, 0..3)
+}
+
 #[tokio::test]
 async fn keys_and_rates_follow_the_model_on_sqlite() {
     let file = SqliteFile::temporary();
@@ -352,7 +356,7 @@ async fn keys_and_rates_follow_the_model_on_sqlite() {
         .prepare(stanchion_jobs::MIGRATIONS, true)
         .await
         .unwrap();
-    for seed in 0..SEEDS {
+    for seed in seeds() {
         Simulation::run(&store, Some(hand.clone()), seed).await;
     }
 }
@@ -361,7 +365,7 @@ async fn keys_and_rates_follow_the_model_on_sqlite() {
 #[ignore = "needs PostgreSQL"]
 async fn keys_and_rates_follow_the_model_on_postgres() {
     let (subject, _database) = databases::postgres().await;
-    for seed in 0..SEEDS {
+    for seed in seeds() {
         Simulation::run(&subject.store, None, seed).await;
     }
 }

@@ -1,4 +1,4 @@
-use stanchion_testkit::SqliteFile;
+use stanchion_testkit::{SqliteFile, small_or_large};
 
 use super::history::{
     DEAD, DELETE_ENDED, DISCARD, OLD, PRUNE_SUSPECTED, REQUEUE_DEAD, RESET_CRASHES, RETAKE_KEY,
@@ -103,7 +103,7 @@ fn statements() -> Vec<&'static str> {
 async fn every_statement_is_served_by_an_index() {
     let file = SqliteFile::temporary();
     migrated(&file.url()).await;
-    let fill = FILL.replace(":rows", &ROWS.to_string());
+    let fill = FILL.replace(":rows", &small_or_large(10_000, ROWS).to_string());
     for (state, change) in [("full", fill.as_str()), ("analyzed", "ANALYZE")] {
         file.execute(change);
         for sql in statements() {

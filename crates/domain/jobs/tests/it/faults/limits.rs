@@ -11,6 +11,8 @@ use super::process::SLOTS;
 
 const PER_SECOND: u32 = 50;
 const BURST: u32 = 5;
+/// Number of the first jobs, half of which are in the queue with the rate.
+pub(super) const FIRST_JOBS: u64 = 400;
 
 /// Returns the queue that has a rate.
 pub(super) fn paced_queue() -> QueueName {
@@ -28,7 +30,7 @@ pub(super) fn limited(mut job: NewJob, number: u64) -> NewJob {
         let max = if key < 8 { 1 } else { 3 };
         job.concurrency = Some(Concurrency::new(key.to_string(), max).expect("a limit"));
     }
-    if number < 400 && number.is_multiple_of(2) {
+    if number < FIRST_JOBS && number.is_multiple_of(2) {
         job.queue = paced_queue();
     }
     job

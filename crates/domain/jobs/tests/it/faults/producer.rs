@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use stanchion_jobs::{JobId, JobsError};
 use stanchion_store::StoreError;
+use stanchion_testkit::small_or_large;
 
 use super::check::Expected;
 use super::limits::limited;
@@ -16,8 +17,6 @@ use super::task::{Plan, Task, TaskRunner, open};
 
 /// Number of jobs in one call.
 const BATCH: u64 = 200;
-/// Number of waiting jobs at which the producer pauses.
-const MAX_BACKLOG: u32 = 1_000;
 
 pub(super) struct Producer {
     tasks: TaskRunner,
@@ -46,6 +45,8 @@ impl Producer {
 
     /// Enqueues at least `minimum` jobs, and continues until [`Producer::finish`] is called.
     pub(super) async fn produce(self: Arc<Self>, observer: Observer, minimum: u64) {
+        // The producer pauses while this many jobs are waiting.
+        let max_backlog: u32 = small_or_large(100, 1_000);
         let mut next = 0;
         let mut acknowledged = 0;
         let mut pace = tokio::time::interval(Duration::from_millis(50));
@@ -56,8 +57,8 @@ impl Producer {
             if aborts && next > 0 && !observer.is_stable().await {
                 next += BATCH;
             }
-            let backlog = observer.backlog(MAX_BACKLOG).await;
-            if matches!(backlog, Ok(backlog) if backlog < MAX_BACKLOG.into()) {
+            let backlog = observer.backlog(max_backlog).await;
+            if matches!(backlog, Ok(backlog) if backlog < max_backlog.into()) {
                 acknowledged += self.enqueue(next..next + BATCH).await;
                 next += BATCH;
             }

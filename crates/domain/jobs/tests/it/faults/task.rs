@@ -9,6 +9,9 @@ use stanchion_jobs::{
 };
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::{Store, StoreConfig, StoreError};
+use stanchion_testkit::{hold, small_or_large};
+
+use super::limits::FIRST_JOBS;
 
 /// Behavior of a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -119,6 +122,11 @@ impl TaskRunner {
 
     /// Runs a job. Half of them lock the job first; the others rely on the check at the completion.
     pub(super) async fn run(&self, number: u64, context: &Context) -> Result<(), Failure> {
+        // The workers must have jobs for as long as the faults last, and slow jobs need less CPU time for that. The first jobs are
+        // always fast, so that they would exceed their rate.
+        if small_or_large(number >= FIRST_JOBS, false) {
+            hold("a job is slow", Duration::from_millis(150)).await;
+        }
         let plan = Plan::of(number);
         let mut tx = self.store.begin().await.map_err(failure)?;
         if number.is_multiple_of(2) {
