@@ -4,6 +4,7 @@ use std::panic::catch_unwind;
 use std::sync::Arc;
 
 use loom::thread;
+use stanchion_testkit::small_or_large;
 
 use super::*;
 use crate::Timestamp;
@@ -12,7 +13,10 @@ const TRIALS: u32 = 2;
 
 /// Runs `call` in three threads. It returns whether its trial is still in progress. Afterwards the rest of the trials must be free.
 fn check(call: fn(&Breaker) -> bool) {
-    loom::model(move || {
+    let mut model = loom::model::Builder::new();
+    // Most races need only one or two switches between threads, and each further one multiplies the interleavings.
+    model.preemption_bound = small_or_large(Some(3), None);
+    model.check(move || {
         let (clock, time) = Clock::manual(Timestamp::default());
         let config = BreakerConfig {
             window: 1,

@@ -122,6 +122,8 @@ pub fn to_text(html: &str, keeps_lines: bool) -> String {
 
 #[cfg(test)]
 mod tests {
+    use stanchion_testkit::small_or_large;
+
     use super::*;
 
     #[test]
@@ -149,6 +151,8 @@ mod tests {
             assert_eq!(sanitize(html).as_deref(), Some(expected));
             assert_eq!(SANITIZER.clean(expected).to_string(), expected);
         }
-        assert_eq!(sanitize(&"<div>".repeat(MAX_TAGS)), None);
+        // The end tags that the parser adds count too. Paragraphs do not nest, so they are parsed much faster.
+        let unclosed = small_or_large("<p>", "<div>");
+        assert_eq!(sanitize(&unclosed.repeat(MAX_TAGS)), None);
     }
 }

@@ -8,7 +8,7 @@ use serde_json::json;
 use stanchion_catalog::CatalogError;
 use stanchion_importer::ImportSummary;
 use stanchion_store::{Backend, StoreConfig};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{eventually, small_or_large};
 
 use crate::subject::Subject;
 
@@ -38,16 +38,17 @@ async fn another_write_waits_for_few_products_of_several_imports() {
         let count = "SELECT count(*) FROM stanchion_catalog_products";
         Ok(connection.query_row(count, [], |row| row.get(0))?)
     };
+    let all = small_or_large(4_400, 8_000);
     let write = async {
         let mut before = 0;
-        while before < 8_000 {
+        while before < all {
             let now = sqlite.write("count", count).await.unwrap();
             assert!(now - before <= 2_000, "waited from {before} to {now}");
             before = now;
         }
     };
     let import = |skus| import(&subject, skus, "c");
-    tokio::join!(import(0..4_000), import(4_000..8_000), write);
+    tokio::join!(import(0..all / 2), import(all / 2..all), write);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

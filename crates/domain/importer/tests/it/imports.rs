@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use stanchion_catalog::limits::MAX_VARIANTS;
 use stanchion_catalog::{MAX_CATEGORIES, Product};
 use stanchion_importer::{EarlierLine, ImportOptions, Reason};
-use stanchion_testkit::on_both_databases;
+use stanchion_testkit::{on_both_databases, small_or_large};
 
 use crate::subject::Subject;
 
@@ -281,15 +281,15 @@ async fn the_last_of_several_allowed_lines_with_a_sku_wins(subject: Subject) {
 }
 
 async fn an_import_keeps_concurrent_edits(subject: Subject) {
-    const PRODUCTS: usize = 300;
-    let (summary, _) = subject.import(lines(PRODUCTS)).await;
-    assert_eq!(summary.created, PRODUCTS as u64);
+    let products = small_or_large(60, 300);
+    let (summary, _) = subject.import(lines(products)).await;
+    assert_eq!(summary.created, products as u64);
     let prices = |amount: usize| -> String {
         let line = |n| format!("{{\"sku\":\"S-{n:05}\",\"regular_price\":{amount}}}\n");
-        (0..PRODUCTS).map(line).collect()
+        (0..products).map(line).collect()
     };
     let describe = async {
-        for n in 0..PRODUCTS {
+        for n in 0..products {
             let id = subject.stored(&format!("S-{n:05}")).await.id;
             subject
                 .patch(id, json!({"description": format!("Text {n}")}))
@@ -299,11 +299,11 @@ async fn an_import_keeps_concurrent_edits(subject: Subject) {
     let reprice = async {
         for amount in 1..=10 {
             let (summary, bad) = subject.import(prices(amount)).await;
-            assert_eq!((summary.updated, bad), (PRODUCTS as u64, Vec::new()));
+            assert_eq!((summary.updated, bad), (products as u64, Vec::new()));
         }
     };
     tokio::join!(describe, reprice);
-    for n in 0..PRODUCTS {
+    for n in 0..products {
         let stored = subject.stored(&format!("S-{n:05}")).await;
         assert_eq!(stored.fields.description, format!("Text {n}"));
         assert_eq!(

@@ -7,7 +7,7 @@ use serde_json::Value;
 use stanchion_catalog::ListQuery;
 use stanchion_store::feed::Start;
 use stanchion_testkit::data::{retail_products, variant_products};
-use stanchion_testkit::on_both_databases;
+use stanchion_testkit::{on_both_databases, small_or_large};
 
 use crate::subject::Subject;
 
@@ -47,11 +47,32 @@ fn file_and_prices() -> (Vec<u8>, BTreeMap<String, i64>) {
     (file, prices)
 }
 
+/// Two products of the data set have a SKU that is too long.
+fn is_valid(product: &Value) -> bool {
+    product["variants"][0]["sku"].as_str().unwrap().len() <= 64
+}
+
+/// Keeps one product out of `step`, and all invalid ones. Removes the prices of the others.
+fn sample(file: &[u8], step: usize, prices: &mut BTreeMap<String, i64>) -> Vec<u8> {
+    let mut kept = Vec::new();
+    for (number, line) in file.split_inclusive(|byte| *byte == b'\n').enumerate() {
+        let product: Value = serde_json::from_slice(line).unwrap();
+        if number.is_multiple_of(step) || !is_valid(&product) {
+            kept.extend_from_slice(line);
+        } else {
+            for variant in product["variants"].as_array().unwrap() {
+                prices.remove(variant["sku"].as_str().unwrap());
+            }
+        }
+    }
+    kept
+}
+
 async fn count_in(subject: &Subject, category: &str) -> usize {
     let mut query = ListQuery {
         categories: vec![category.to_owned()],
         public_only: true,
-        limit: Some(200),
+        limit: Some(small_or_large(10, 200)),
         ..ListQuery::default()
     };
     let mut count = 0;
@@ -67,9 +88,8 @@ async fn count_in(subject: &Subject, category: &str) -> usize {
 
 async fn real_products_are_listed_and_can_be_imported_again(subject: Subject) {
     let (file, mut prices) = file_and_prices();
+    let file = sample(&file, small_or_large(8, 1), &mut prices);
     let (summary, bad) = subject.import(file.clone()).await;
-    // Two products of the data set have a SKU that is too long.
-    let is_valid = |line: &Value| line["variants"][0]["sku"].as_str().unwrap().len() <= 64;
     let (lines, invalid): (Vec<_>, Vec<_>) = parse(&file).into_iter().partition(is_valid);
     prices.retain(|sku, _| sku.len() <= 64);
     assert_eq!(bad.len(), invalid.len(), "{bad:?}");

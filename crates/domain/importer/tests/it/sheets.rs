@@ -9,7 +9,7 @@ use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};
 use stanchion_catalog::Audience;
 use stanchion_importer::shop_file::{SheetColumns, SheetStock};
-use stanchion_testkit::on_both_databases;
+use stanchion_testkit::{on_both_databases, small_or_large};
 
 use crate::subject::Subject;
 
@@ -151,7 +151,8 @@ fn attribute() -> impl Strategy<Value = Value> {
 async fn any_value_survives_an_export_and_an_import() {
     let mut runner = TestRunner::deterministic();
     let mut lines = String::new();
-    for n in 0..80 {
+    let rounds = small_or_large(20, 80);
+    for n in 0..rounds {
         let values = (text(), attribute(), "[\n\t ]?")
             .new_tree(&mut runner)
             .unwrap();
@@ -184,7 +185,7 @@ async fn any_value_survives_an_export_and_an_import() {
     }
     let subject = Subject::sqlite().await;
     let created = subject.import(lines).await.0.created;
-    assert!(created > 600, "{created}");
+    assert!(created > rounds * 15 / 2, "{created}");
     let file = export(&subject).await;
     let empty = Subject::sqlite().await;
     assert_eq!(empty.import_sheet(&file).await.1, []);

@@ -12,6 +12,7 @@ use stanchion_importer::shop_file::{
     Inventory, Mapping, Sheet, ShopFileError, ShopProduct, detect,
 };
 use stanchion_importer::{Plan, StatedQuantity};
+use stanchion_testkit::small_or_large;
 
 use self::checked::{read, save};
 
@@ -514,7 +515,10 @@ fn no_value_in_any_cell_makes_an_invalid_product() {
         let mut reader = csv::Reader::from_reader(file.as_bytes());
         let header = reader.headers().unwrap().clone();
         let rows: Vec<_> = reader.records().flatten().take(3).collect();
-        for (column, value) in (0..header.len()).flat_map(|at| repeat(at).zip(&values)) {
+        // The small form still tries each column and each value, but not all their pairs.
+        let step = small_or_large(8, 1);
+        let values_of = |column| values.iter().skip(column % step).step_by(step);
+        for (column, value) in (0..header.len()).flat_map(|at| repeat(at).zip(values_of(at))) {
             let mut writer = csv::Writer::from_writer(Vec::new());
             writer.write_record(&header).unwrap();
             for row in &rows {

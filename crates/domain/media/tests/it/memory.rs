@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use stanchion_media::{Encoding, Extent, JpegCodec, MediaError, Pipeline};
-use stanchion_testkit::{Process, assert_matches};
+use stanchion_testkit::{Process, assert_matches, small_or_large};
 
 use crate::samples::*;
 
@@ -82,17 +82,30 @@ fn a_baseline_jpeg_of_50_megapixels_needs_less_than_200_megabytes() {
 
 #[test]
 fn no_format_needs_more_memory_than_the_probe_estimates() {
-    assert_peak("progressive", &progressive_jpeg(3000, 2000), 120_000_000);
-    assert_peak("png", &png(5000, 3000), 130_000_000);
-    assert_peak("interlaced", &interlaced_png(1500, 1000), 60_000_000);
-    assert_peak("webp", &webp(3000, 2000), 130_000_000);
+    let height = |pixels: u32| small_or_large(pixels / 3, pixels);
+    assert_peak(
+        "progressive",
+        &progressive_jpeg(3000, height(2000)),
+        120_000_000,
+    );
+    assert_peak("png", &png(5000, height(3000)), 130_000_000);
+    assert_peak(
+        "interlaced",
+        &interlaced_png(1500, height(1000)),
+        60_000_000,
+    );
+    assert_peak("webp", &webp(3000, height(2000)), 130_000_000);
     assert_peak(
         "transparent webp",
-        &transparent_webp(2000, 1500),
+        &transparent_webp(2000, height(1500)),
         130_000_000,
     );
-    assert_peak("animated webp", &animated_webp(2000, 1500, 2), 130_000_000);
-    assert_peak("gif", &gif(3000, 2000, 2), 100_000_000);
+    assert_peak(
+        "animated webp",
+        &animated_webp(2000, height(1500), 2),
+        130_000_000,
+    );
+    assert_peak("gif", &gif(3000, height(2000), 2), 100_000_000);
 }
 
 #[test]
@@ -124,10 +137,12 @@ fn the_estimate_is_close_to_the_peak_of_the_most_demanding_content() {
             encoder.set_compression(png::Compression::Fastest);
         })
     };
+    let large = small_or_large(2000, 4000);
+    let tall = small_or_large(3000, 6000);
     for (name, image) in [
         (
             "large and transparent",
-            rgba(&vec![99; 3000 * 4000 * 4], 3000, 4000),
+            rgba(&vec![99; 3000 * large as usize * 4], 3000, large),
         ),
         (
             "transparent noise",
@@ -135,7 +150,7 @@ fn the_estimate_is_close_to_the_peak_of_the_most_demanding_content() {
         ),
         (
             "tall noise",
-            jpeg_with(&noise(790 * 6000 * 3), 790, 6000, |_| {}),
+            jpeg_with(&noise(790 * tall as usize * 3), 790, tall, |_| {}),
         ),
     ] {
         let ratio = assert_peak(name, &image, 250_000_000);

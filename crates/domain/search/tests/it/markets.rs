@@ -10,6 +10,7 @@ use stanchion_search::{
     Analyzer, Condition, Location, Market, Offer, OwnPrice, PriceInputs, Product, Query, Rule,
     Sort, Variant, Writer,
 };
+use stanchion_testkit::small_or_large;
 
 use crate::index::{all_items, index_with, product, query, variant};
 
@@ -133,7 +134,7 @@ proptest! {
     #[test]
     fn a_market_is_like_a_separate_shop_with_its_prices(
         commits in prop::collection::vec(prop::collection::vec(any_product(), 1..200), 6),
-        queries in prop::collection::vec(any_query(), 12),
+        queries in prop::collection::vec(any_query(), small_or_large(4, 12)),
     ) {
         let mut writer = empty_writer();
         let mut catalog = BTreeMap::new();

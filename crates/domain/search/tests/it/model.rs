@@ -9,6 +9,7 @@ use stanchion_search::{
     Analyzer, Attribute, Condition, Featured, FilterValue, Location, MAX_FACET_VALUES, MAX_FILTERS,
     NumberRange, Product, Query, Rule, Snapshot, Sort, Variant, Writer,
 };
+use stanchion_testkit::small_or_large;
 
 use crate::index::{all_items, broad_query, draft, index_with, items, product, query, variant};
 
@@ -391,7 +392,7 @@ fn check(index: &Snapshot, catalog: &Catalog, rules: &Rules, query: &Query) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(8))]
+    #![proptest_config(ProptestConfig::with_cases(small_or_large(2, 8)))]
 
     /// Twelve commits cause several merges, after which the variants of a product must still be adjacent.
     #[test]

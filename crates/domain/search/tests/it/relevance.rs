@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use serde_json::Value;
 use stanchion_search::{Analyzer, Attribute, Product, Query, Sort};
 use stanchion_testkit::data::{Source, retail_products};
-use stanchion_testkit::relevance;
+use stanchion_testkit::{relevance, small_or_large};
 
 use crate::index::{all_items, found, index_with, items, product, query, similar};
 
@@ -124,11 +124,16 @@ fn the_cheapest_hits_are_of_the_right_type() {
     assert!(100 * right >= RIGHT_TYPE_PERCENT * all, "{right} of {all}");
 }
 
-#[test]
-fn searches_of_real_products_agree_with_a_plain_scan() {
+fn real_products() -> Vec<Product> {
     let (_source, bytes) = retail_products();
     let lines = serde_json::Deserializer::from_slice(&bytes).into_iter();
-    let products = convert(&lines.collect::<Result<Vec<Value>, _>>().unwrap());
+    let lines = lines.take(small_or_large(500, usize::MAX));
+    convert(&lines.collect::<Result<Vec<Value>, _>>().unwrap())
+}
+
+#[test]
+fn searches_of_real_products_agree_with_a_plain_scan() {
+    let products = real_products();
     let index = index_with(Analyzer::default(), &products);
     // The second one is a word of most descriptions.
     for word in [
@@ -158,9 +163,7 @@ fn searches_of_real_products_agree_with_a_plain_scan() {
 /// The last two words of a real name describe few products, and each of them alone describes many.
 #[test]
 fn searches_of_real_products_count_and_sort_only_complete_matches() {
-    let (_source, bytes) = retail_products();
-    let lines = serde_json::Deserializer::from_slice(&bytes).into_iter();
-    let products = convert(&lines.collect::<Result<Vec<Value>, _>>().unwrap());
+    let products = real_products();
     let index = index_with(Analyzer::default(), &products);
     let mut filled = 0;
     for product in products.iter().step_by(products.len() / 100) {

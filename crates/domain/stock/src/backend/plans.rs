@@ -1,6 +1,7 @@
 //! The databases of unit tests.
 
 use stanchion_store::{Backend, Sqlite, Store};
+use stanchion_testkit::small_or_large;
 use tempfile::TempDir;
 
 use crate::{
@@ -27,8 +28,10 @@ pub(crate) const SHARED: [(&str, &str); 16] = [
     (retention::DELETE_RESERVATIONS, "reservations_pkey"),
 ];
 
-/// Number of rows in each table: enough for the planner to prefer an index.
-pub(crate) const ROWS: usize = 50_000;
+/// Returns the number of rows in each table: enough for the planner to prefer an index.
+pub(crate) fn rows() -> usize {
+    small_or_large(10_000, 50_000)
+}
 
 /// Opens the database at `url` and creates empty tables.
 pub(crate) async fn migrated(url: &str) -> Store {

@@ -12,6 +12,7 @@ use stanchion_limiter::lease::{
     holder_end_us, store_end_us,
 };
 use stanchion_limiter::{Decision, Limit, Rate, ServerCount};
+use stanchion_testkit::small_or_large;
 
 /// Speed of an exact clock. Clocks differ from it by up to 1 %.
 const UNITS: u64 = 1000;
@@ -317,6 +318,8 @@ fn scenarios() -> impl Strategy<Value = Scenario> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(small_or_large(64, 256)))]
+
     #[test]
     fn no_window_has_more_than_the_burst_and_what_the_rate_gave(scenario in scenarios()) {
         let limit = Limit::new("p", Rate::per_second(scenario.rate), scenario.burst).expect("a limit");

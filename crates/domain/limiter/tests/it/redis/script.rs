@@ -5,7 +5,7 @@ use proptest::test_runner::TestRunner;
 use redis::Value;
 use stanchion_limiter::Rate;
 use stanchion_limiter::bucket::{Bucket, Level, Shape};
-use stanchion_testkit::{Redis as Server, RedisOptions};
+use stanchion_testkit::{Redis as Server, RedisOptions, small_or_large};
 use std::time::Duration;
 
 use crate::properties::{rates, step_us};
@@ -165,7 +165,7 @@ async fn the_script_gives_the_same_results_as_the_bucket() {
         connection: &mut connection,
         script: redis::Script::new(&timed),
     };
-    let mut runner = TestRunner::new(ProptestConfig::with_cases(200));
+    let mut runner = TestRunner::new(ProptestConfig::with_cases(small_or_large(50, 200)));
     // The runner needs an immutable function.
     let script = std::cell::RefCell::new(script);
     let results = runner.run(&steps(), |steps| {

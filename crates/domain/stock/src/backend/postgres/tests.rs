@@ -4,13 +4,13 @@ use stanchion_testkit::Postgres as Server;
 use super::read::{
     BUNDLES_OF, DUE, HELD, HELD_UNTIL, HISTORIES, LOCK_RESERVATIONS, LOCK_ROWS, LOCKED, MOVEMENTS,
     NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, PRESENT_SKUS, REFERENCED, REQUESTS, RESERVATIONS,
-    ROW, ROWS as STOCK_ROWS, ROWS_AFTER,
+    ROW, ROWS, ROWS_AFTER,
 };
 use super::take::{NOTE, TAKE};
 use super::view::UNCOUNTED;
 use super::write::{UPDATE_RESERVATIONS, UPDATE_ROWS, UPDATE_TOTALS};
 use super::{AUDIT, PRUNE};
-use crate::backend::plans::{ROWS, SHARED, migrated};
+use crate::backend::plans::{SHARED, migrated, rows};
 use crate::sales;
 
 const FILL: &str = "
@@ -54,7 +54,7 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (switched(UNCOUNTED), "reservations_by_reference"),
         (switched(TAKE), "reservations_by_reference"),
         (LOCK_ROWS, "stock_pkey"),
-        (STOCK_ROWS, "stock_pkey"),
+        (ROWS, "stock_pkey"),
         (
             super::read::ROWS_OF
                 .replace("{skus}", "SELECT $1::text")
@@ -96,7 +96,7 @@ async fn every_statement_uses_an_index() {
     let database = Server::shared().await.empty_database().await;
     migrated(database.url()).await;
     database
-        .psql(&FILL.replace(":rows", &ROWS.to_string()))
+        .psql(&FILL.replace(":rows", &rows().to_string()))
         .await;
     database.psql("VACUUM ANALYZE").await;
     database.assert_indexed(&statements(), &ALL).await;

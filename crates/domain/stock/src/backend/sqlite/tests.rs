@@ -7,7 +7,7 @@ use super::read::{
 };
 use super::write::{CHANGE, UPDATE, UPDATE_DETAILED};
 use super::{AUDIT, PRUNE};
-use crate::backend::plans::{ROWS, SHARED, migrated};
+use crate::backend::plans::{SHARED, migrated, rows};
 use crate::sales;
 
 const FILL: &str = "
@@ -22,7 +22,7 @@ ANALYZE;
 async fn every_statement_uses_an_index() {
     let file = SqliteFile::temporary();
     migrated(&file.url()).await;
-    file.execute(&FILL.replace(":rows", &ROWS.to_string()));
+    file.execute(&FILL.replace(":rows", &rows().to_string()));
     for sql in [
         ROW,
         ROWS_AFTER,

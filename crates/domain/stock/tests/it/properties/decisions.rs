@@ -11,6 +11,7 @@ use stanchion_stock::{
     MovementKind, Outcome, Reservation, State, StockRow, TOPIC, Transfer, Units,
 };
 use stanchion_store::idempotency::IdempotencyKey;
+use stanchion_testkit::small_or_large;
 
 /// The last one is a bundle of the first two.
 const SKUS: [&str; 4] = ["A", "B", "C", "KIT"];
@@ -391,6 +392,8 @@ impl World {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(small_or_large(64, 256)))]
+
     #[test]
     fn true_reports_in_any_order_end_with_the_units_on_the_shelf(events in proptest::collection::vec((-6..6_i64, any::<u8>()), 1..14)) {
         let mut shelf = 0;
