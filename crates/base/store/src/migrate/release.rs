@@ -3,7 +3,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 /// Oldest release that keeps working after this build has migrated a database. A test says when to raise it.
-const OLDEST_COMPATIBLE: &str = "0.2.0";
+const OLDEST_COMPATIBLE: &str = "0.3.0";
 
 /// A version of Stanchion: `0.2.0` for a release, or `0.2.0-dev` for any build that leads up to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

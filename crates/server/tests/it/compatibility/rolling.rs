@@ -44,7 +44,7 @@ async fn slow_an_upgrade_and_a_rollback_fail_no_request_and_lose_no_write() {
         fleet.hand_over(3, 0, 1).await;
         fleet.hand_over(4, 1, 0).await;
         fleet.replace(0, &new).await;
-        let mut features = NewFeatures::start_using(&fleet.shop, &*fleet.first().await, &new).await;
+        let mut features = NewFeatures::start_using(&fleet.shop, &*fleet.first().await).await;
 
         fleet.replace(1, &old).await;
         fleet.replace(0, &old).await;
@@ -69,7 +69,7 @@ async fn slow_an_upgrade_and_a_rollback_on_sqlite_lose_no_write() {
         let mut variables = fleet.shop.fill(&*fleet.first().await, 1).await;
         fleet.restart(&new).await;
         fleet.finish(&mut variables).await;
-        let mut features = NewFeatures::start_using(&fleet.shop, &*fleet.first().await, &new).await;
+        let mut features = NewFeatures::start_using(&fleet.shop, &*fleet.first().await).await;
 
         let mut variables = fleet.shop.fill(&*fleet.first().await, 2).await;
         fleet.restart(&old).await;
