@@ -32,8 +32,8 @@ const SEPARATOR: &str = "-- end of the block --";
 /// Waits up to two minutes for the search index. A new server takes requests before it has one, and responds to searches with 503.
 const AWAIT_INDEX: &str = "curl -fsS --retry 120 --retry-max-time 120 \"$BASE/v1/search\"\n";
 /// Waits until the server takes requests of the lowest class. It rejects them for a second after a page has overloaded it on purpose.
-const AWAIT_RECOVERY: &str =
-    "curl -fsS --retry 30 -o /dev/null -H \"Authorization: Bearer $KEY\" \"$BASE/v1/schedules\"\n";
+const AWAIT_RECOVERY: &str = "curl -fsS --retry 30 --retry-max-time 120 -o /dev/null \
+    -H \"Authorization: Bearer $KEY\" \"$BASE/v1/schedules\"\n";
 /// Commands against the demo server.
 const SERVICE: &str = include_str!("../walk/service.sh");
 /// Commands that start servers and workers themselves.
