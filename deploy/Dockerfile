@@ -13,8 +13,8 @@ ARG STANCHION_COMMIT=unknown
 # The cache mounts are not part of the image, so the binary is copied to another directory.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/build/target \
-    cargo build --profile dist --locked --package stanchion --features full \
-    && install -D target/dist/stanchion /out/stanchion \
+    cargo build --release --locked --package stanchion --features full \
+    && install -D target/release/stanchion /out/stanchion \
     && cargo xtask notices --features full > /out/THIRD-PARTY.txt \
     && cp LICENSE /out/
 

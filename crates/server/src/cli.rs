@@ -39,8 +39,18 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     let features = FEATURES.map(|(name, has)| format!("{}{name}", if has { '+' } else { '-' }));
     let version = stanchion_store::Release::current();
     let features = features.join(" ");
-    format!("{version}\ncommit: {commit}\nfeatures: {features}")
+    let mut text = format!("{version}\ncommit: {commit}\nfeatures: {features}");
+    if let Some(note) = development_note() {
+        text.push_str(&format!("\nbuild: {note}"));
+    }
+    text
 });
+
+/// Returns the warning with which an unoptimized build introduces itself, so that it is neither measured nor deployed by mistake.
+pub(crate) fn development_note() -> Option<&'static str> {
+    let note = "development, several times slower than `cargo build --release`";
+    (env!("STANCHION_OPT_LEVEL") == "0").then_some(note)
+}
 
 /// A product-catalog backend that stays up.
 #[derive(Debug, Parser)]

@@ -197,7 +197,7 @@ impl Server {
     }
 }
 
-/// Returns the path in the environment variable `variable`. Without one, it builds the binary `name` with the profile `dist` and
+/// Returns the path in the environment variable `variable`. Without one, it builds the binary `name` with `--release` and
 /// further arguments for cargo.
 pub(crate) fn executable(
     variable: &str,
@@ -219,8 +219,7 @@ pub(crate) fn executable(
     let built = build
         .args([
             "build",
-            "--profile",
-            "dist",
+            "--release",
             "--bin",
             name,
             "--message-format=json",

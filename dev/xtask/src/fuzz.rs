@@ -30,8 +30,6 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     command
         .args([&options.target, "--"])
         .arg(format!("-max_total_time={}", options.seconds))
-        // The shared release profile is tuned for a short build.
-        .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "3")
         // Sanitizer flags are unstable, but the installed toolchain is a stable one.
         .env("RUSTC_BOOTSTRAP", "1");
     shell::run(&mut command)

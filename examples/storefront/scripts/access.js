@@ -1,6 +1,6 @@
 // The two ways in which the setup gets API keys. `withAdminKey` lends a key that may set up the shop, and `createKey` makes the shop's own.
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 
 const SETUP_SCOPES = ["ops", "webhooks:admin", "catalog:read", "catalog:write", "stock:read", "stock:write"];
@@ -14,11 +14,12 @@ export function accessWithKey(adminKey) {
   };
 }
 
-/** Prefers the program that `cargo run --release` has built to one in the PATH. Calling Cargo instead could start a long build. */
+/** Prefers the program that Cargo has built most recently to one in the PATH. Calling Cargo instead could start a long build. */
 function findBinary() {
   const target = process.env.CARGO_TARGET_DIR ?? join(import.meta.dirname, "../../../target");
-  const built = resolve(target, "release/stanchion");
-  return process.env.STANCHION_BINARY ?? (existsSync(built) ? built : "stanchion");
+  const built = ["debug", "release"].map((profile) => resolve(target, profile, "stanchion")).filter((path) => existsSync(path));
+  built.sort((one, other) => statSync(other).mtimeMs - statSync(one).mtimeMs);
+  return process.env.STANCHION_BINARY ?? built[0] ?? "stanchion";
 }
 
 /** Runs `stanchion key` in the server's directory. Unlike the demo's admin key, the keys that it creates survive a restart. */

@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::signals::{SecondSignal, stop_during_start, stop_on_signals, survive_hangup};
 use super::{Session, check, open_files, print};
+use crate::cli::development_note;
 use crate::config::Config;
 use crate::drill::Drills;
 use crate::listeners::Listening;
@@ -275,6 +276,9 @@ fn greeting(
     }
     for address in &listening.otlp_addresses {
         text.push_str(&format!("\n  OTLP       {scheme}://{address}"));
+    }
+    if let Some(note) = development_note() {
+        text.push_str(&format!("\n  build      {note}"));
     }
     if let Some(key) = key {
         text.push_str(&format!(

@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::signals::{SecondSignal, stop_during_start, stop_on_signals, survive_hangup};
 use super::{Session, check, print};
+use crate::cli::development_note;
 use crate::database;
 use crate::modules::{MIGRATIONS, job_kinds};
 use launcher::Launcher;
@@ -165,6 +166,10 @@ fn greeting(arguments: &Arguments, metrics: Option<&Listener>) -> anyhow::Result
     if let Some(listener) = metrics {
         let address = listener.local_addr()?;
         text.push_str(&format!("\n  metrics    http://{address}/metrics"));
+    }
+    // A supervisor has already said it for its workers.
+    if let (Some(note), None) = (development_note(), arguments.supervisor) {
+        text.push_str(&format!("\n  build      {note}"));
     }
     Ok(text)
 }

@@ -46,6 +46,7 @@ mod queues;
 mod quotas;
 mod raw;
 mod receipts;
+mod redis_cache;
 mod revocation;
 mod search;
 mod sent_back;

@@ -34,6 +34,18 @@ async fn the_version_shows_the_commit_and_each_feature_of_a_full_build() {
     assert_eq!(version.contains("a build between releases"), is_unreleased);
 }
 
+// The tests have the development profile.
+#[tokio::test]
+async fn a_development_build_says_so_and_names_the_command_for_speed() {
+    let note = "development, several times slower than `cargo build --release`";
+    let site = Site::new();
+    assert_contains(&site.succeed(&["--version"]).await, note);
+    for arguments in [&["serve", "--listen", "127.0.0.1:0"][..], &["work"]] {
+        let running = site.command(arguments).start();
+        running.wait_for_line(note, crate::process::DEADLINE).await;
+    }
+}
+
 #[cfg(feature = "amqp")]
 #[tokio::test]
 async fn the_version_marks_a_feature_of_the_build_with_a_plus() {

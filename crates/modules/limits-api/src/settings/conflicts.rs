@@ -60,7 +60,7 @@ impl LimiterSection {
                 !cfg!(feature = "gossip"),
                 (
                     "limiter.backend",
-                    "needs a build with the feature `gossip` (`cargo build --features gossip`)",
+                    "needs a build with the feature `gossip` (`cargo build --release --features gossip`)",
                 ),
             ),
             (

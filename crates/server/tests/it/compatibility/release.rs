@@ -80,7 +80,8 @@ impl Release {
             .args(["checkout", "--quiet", &self.commit])
             .current_dir(tree));
 
-        // The tests have already compiled the dependencies. `--examples` selects the same features for them.
+        // `--examples` selects the features of the tests, so that it can reuse their dependencies. It compiles those again
+        // whose version or profile has changed since the release, which for 0.3.0 is most of them.
         let mut cargo = Command::new(env!("CARGO"));
         cargo.args([
             "build",

@@ -26,7 +26,7 @@ const STEP: f64 = 1.15;
 /// Options of the benchmark.
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    /// Binary of the previous release.
+    /// Binary of the previous release. Build 0.3.0 and older ones with `--profile dist`.
     #[arg(long, env = "LAB_PREVIOUS_BINARY")]
     previous: PathBuf,
     /// Number of demo variants in the catalog.
