@@ -35,6 +35,11 @@ choose_data() {
     echo "data: ${STANCHION_DATA:-generated}"
 }
 
+fail() {
+    echo "error: $*" >&2
+    exit 1
+}
+
 names=()
 seconds=()
 verdict=failed

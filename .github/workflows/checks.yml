@@ -38,5 +38,11 @@ jobs:
       - uses: actions/setup-node@v5
         with: {node-version: 20}
       - run: .ci/run
+      - name: Test the optional features if their code has changed
+        if: ${{ !inputs.slow }}
+        env: {BASE: "${{ github.event.pull_request.base.sha || github.event.before }}"}
+        run: |
+          changed=$(cargo xtask affected "$BASE" --optional) || changed=unknown
+          [ -z "$changed" ] || .ci/release features
       - if: inputs.slow
         run: cargo xtask advisories && .ci/release

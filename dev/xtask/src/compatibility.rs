@@ -1,11 +1,9 @@
 //! `cargo xtask freeze` records a release in `compatibility/releases`, and `cargo xtask breaking` compares the API with those releases.
 
-use std::process::Command;
-
 use anyhow::ensure;
 
 use crate::metadata::Metadata;
-use crate::shell;
+use crate::shell::{self, git};
 use crate::test::go_tool;
 
 const RELEASES: &str = "compatibility/releases";
@@ -39,12 +37,4 @@ pub(crate) fn find_breaking_changes() -> anyhow::Result<()> {
         shell::run(oasdiff.current_dir(shell::root()))?;
     }
     Ok(())
-}
-
-fn git(arguments: &[&str]) -> anyhow::Result<String> {
-    shell::output(
-        Command::new("git")
-            .args(arguments)
-            .current_dir(shell::root()),
-    )
 }

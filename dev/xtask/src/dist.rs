@@ -14,12 +14,10 @@ use anyhow::Context as _;
 
 use self::archive::Entry;
 use crate::metadata::Metadata;
-use crate::shell;
+use crate::shell::{self, git};
 use crate::test::ASSEMBLER;
 
 const PACKAGE: &str = "stanchion";
-/// Profile of the archive, and name of its directory with binaries.
-const PROFILE: &str = "dist";
 const FEATURES: &str = "full";
 
 /// Location of the release archive for this version and this machine.
@@ -48,16 +46,17 @@ impl Release {
 
 /// Returns `cargo build` or `cargo run` for the binary of the archive.
 pub(crate) fn cargo(action: &str) -> anyhow::Result<Command> {
-    let commit = git("describe --always --dirty --abbrev=12 --exclude=*")?;
-    let options = format!("--profile {PROFILE} --package {PACKAGE} --features {FEATURES}");
+    let commit = git(&[
+        "describe",
+        "--always",
+        "--dirty",
+        "--abbrev=12",
+        "--exclude=*",
+    ])?;
+    let options = format!("--release --package {PACKAGE} --features {FEATURES}");
     let mut cargo = shell::cargo(&format!("{action} --locked {options}"));
     cargo.env("STANCHION_COMMIT", commit.trim());
     Ok(cargo)
-}
-
-fn git(arguments: &str) -> anyhow::Result<String> {
-    let mut git = Command::new("git");
-    shell::output(git.args(arguments.split(' ')).current_dir(shell::root()))
 }
 
 /// Installs what a build with all features needs beside Rust and a C compiler.
@@ -76,7 +75,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
     }
     install_build_tools()?;
     shell::run(&mut cargo("build")?)?;
-    let built = target.join(PROFILE).join(PACKAGE);
+    let built = target.join("release").join(PACKAGE);
     let stripped = built.with_extension("stripped");
     strip(&built, &stripped)?;
     pack(&metadata, &release, &stripped)
@@ -112,7 +111,7 @@ fn pack(metadata: &Metadata, release: &Release, binary: &Path) -> anyhow::Result
         Entry::text("sbom.cdx.json", sbom.clone()),
     ];
     // Only tracked files, because `deploy` can also contain the passwords of a developer.
-    for name in git("ls-files LICENSE README.md deploy")?.lines() {
+    for name in git(&["ls-files", "LICENSE", "README.md", "deploy"])?.lines() {
         entries.push(Entry::file(name, &shell::root().join(name))?);
     }
     fs::create_dir_all(&release.directory)?;

@@ -1,5 +1,6 @@
 //! Development tasks of the workspace, each a subcommand of `cargo xtask`.
 
+mod affected;
 mod book;
 mod compatibility;
 mod deny;
@@ -8,6 +9,8 @@ mod fuzz;
 mod lab;
 mod metadata;
 mod openapi;
+#[cfg(test)]
+mod profiles;
 mod protobuf;
 mod shell;
 mod soak;
@@ -35,6 +38,8 @@ struct Arguments {
 enum Task {
     /// Run the tests that need servers or optional features, and install what they need
     Test(test::Options),
+    /// Print the packages that the changes since a commit can affect, as options of Cargo
+    Affected(affected::Options),
     /// Install the tools that a build with all features needs
     BuildTools,
     /// Check the project rules that no lint can check
@@ -72,6 +77,7 @@ enum Task {
 fn main() -> ExitCode {
     let outcome = match Arguments::parse().task {
         Task::Test(options) => test::run(&options),
+        Task::Affected(options) => affected::run(&options),
         Task::BuildTools => dist::install_build_tools(),
         Task::Tidy => tidy::run(),
         Task::Book => book::run(),

@@ -98,6 +98,11 @@ pub(crate) fn output(command: &mut Command) -> anyhow::Result<String> {
     String::from_utf8(output.stdout).with_context(|| format!("{line}: the output is not UTF-8"))
 }
 
+/// Runs git in the root directory, and returns its standard output.
+pub(crate) fn git(arguments: &[&str]) -> anyhow::Result<String> {
+    output(Command::new("git").args(arguments).current_dir(root()))
+}
+
 /// Returns whether the command starts and exits with status 0. Its output is discarded.
 pub(crate) fn succeeds(command: &mut Command) -> bool {
     command

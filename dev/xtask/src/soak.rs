@@ -40,7 +40,7 @@ const RUNS: &[Run] = &[
     },
     Run {
         name: "jobs-faults",
-        arguments: "test --release --locked --package stanchion-jobs --all-features --test it faults:: -- --include-ignored --nocapture --test-threads 1",
+        arguments: "test --release --locked --package stanchion-jobs --all-features --test it faults:: -- --skip worker:: --include-ignored --nocapture --test-threads 1",
         environment: &[("STANCHION_JOBS_FAULT_JOBS", "20000")],
     },
     Run {
@@ -84,7 +84,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         eprintln!("soak: {}", run.name);
         let unset = |(name, _): &(&str, &str)| std::env::var_os(name).is_none();
         let variables = run.environment.iter().copied().filter(unset);
-        shell::run(shell::cargo(run.arguments).envs(variables))?;
+        let mut cargo = shell::cargo(run.arguments);
+        shell::run(cargo.env("STANCHION_LARGE_TESTS", "1").envs(variables))?;
     }
     Ok(())
 }

@@ -13,15 +13,25 @@ pub(crate) use self::needs::{ASSEMBLER, CARGO_DENY, GENERATORS, add_to, conda_to
 use crate::metadata::Metadata;
 use crate::shell;
 
-/// Packages with features that the default build lacks, each with those of its features that `--servers` tests.
-///
-/// The other features only add another library's client or codec. They would compile nearly all our crates again, so `--slow` tests them.
-const WITH_FEATURES: &[(&str, &[&str])] = &[
-    ("stanchion", &["amqp", "gossip", "otlp"]),
-    ("stanchion-brokers", &["amqp"]),
-    ("stanchion-limiter", &["gossip"]),
-    ("stanchion-media", &[]),
-    ("stanchion-store", &[]),
+/// The features that the default build lacks.
+pub(crate) const OPTIONAL_FEATURES: &[&str] = &[
+    "amqp",
+    "azure",
+    "gossip",
+    "kafka",
+    "object-store",
+    "otlp",
+    "s3",
+    "sqs",
+    "turbojpeg",
+];
+/// Packages with tests that need one of these features.
+const WITH_FEATURES: &[&str] = &[
+    "stanchion",
+    "stanchion-brokers",
+    "stanchion-limiter",
+    CODECS,
+    "stanchion-store",
 ];
 /// Package whose feature replaces a codec, so that all its tests run with both.
 const CODECS: &str = "stanchion-media";
@@ -30,9 +40,12 @@ const CODECS: &str = "stanchion-media";
 pub(crate) struct Options {
     #[command(flatten)]
     suite: Suite,
-    /// Test only this package
+    /// Test only this package; can be repeated
     #[arg(short, long)]
-    package: Option<String>,
+    package: Vec<String>,
+    /// Test all packages, which is the default
+    #[arg(long, conflicts_with = "package")]
+    workspace: bool,
     /// Run only the tests whose name contains one of these strings, after `--`
     #[arg(last = true)]
     names: Vec<String>,
@@ -41,13 +54,16 @@ pub(crate) struct Options {
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = false)]
 struct Suite {
-    /// Run all tests: `cargo test`, and those of `--servers` and `--slow`
+    /// Run all tests: `cargo test`, and those of `--servers`, `--features` and `--slow`
     #[arg(long)]
     all: bool,
-    /// Run the tests that need a server, another tool or an optional feature, except for the slow ones
+    /// Run the tests of the default build that need a server or another tool, except for the slow ones
     #[arg(long)]
     servers: bool,
-    /// Run the tests of a release, which the profile `slow` in .config/nextest.toml selects, and those of the remaining features
+    /// Build all features, and run the tests of the optional ones
+    #[arg(long)]
+    features: bool,
+    /// Run the other tests of a release, which the profile `slow` in .config/nextest.toml selects
     #[arg(long)]
     slow: bool,
 }
@@ -55,28 +71,37 @@ struct Suite {
 impl Options {
     /// Selects packages as a user of `cargo test` does, because another selection would build our crates with other features.
     fn selection(&self) -> Vec<String> {
-        match &self.package {
-            Some(name) => vec![format!("--package={name}")],
-            None => vec!["--workspace".to_owned()],
+        if self.package.is_empty() {
+            return vec!["--workspace".to_owned()];
         }
+        let names = self.package.iter();
+        names.map(|name| format!("--package={name}")).collect()
+    }
+
+    fn packages<'a>(&self, metadata: &'a Metadata) -> anyhow::Result<Vec<&'a str>> {
+        if self.package.is_empty() {
+            return Ok(metadata.members().map(|package| &*package.name).collect());
+        }
+        let find = |name: &String| Ok(metadata.package(name)?.name.as_str());
+        self.package.iter().map(find).collect()
     }
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
+    let suite = &options.suite;
     let metadata = Metadata::load()?;
-    let packages: Vec<&str> = match &options.package {
-        Some(name) => vec![metadata.package(name)?.name.as_str()],
-        None => metadata.members().map(|package| &*package.name).collect(),
-    };
+    let packages = options.packages(&metadata)?;
     let default_build = options.selection();
-    if options.suite.all {
+    if suite.all {
         let mut test = shell::cargo("test --locked --no-fail-fast");
         shell::run(test.args(&default_build).arg("--").args(&options.names))?;
     }
-    let with_fast = !options.suite.slow;
-    let with_slow = !options.suite.servers;
+    let with_servers = suite.all || suite.servers;
+    let with_features = suite.all || suite.features;
+    let with_slow = suite.all || suite.slow;
+    let needs_second_build = with_features || with_slow;
     let tools = metadata.target_directory.join("tools");
-    for need in needs::of(&packages, with_slow) {
+    for need in needs::of(&packages, needs_second_build) {
         need.provide(&tools)?;
     }
     let nextest = Nextest {
@@ -85,9 +110,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         names: &options.names,
     };
 
-    let in_default_build = nextest.list(&default_build, &[ALL])?;
     let mut ignored = nextest.list(&default_build, &[IGNORED])?;
-    if with_fast && std::env::var_os("STANCHION_DATA").is_none() {
+    if with_servers && std::env::var_os("STANCHION_DATA").is_none() {
         for test in nextest.list(&default_build, &[IGNORED, DATA])? {
             eprintln!("test {test} ... ignored, needs STANCHION_DATA");
             ignored.remove(&test);
@@ -95,59 +119,49 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     }
     let slow = nextest.list(&default_build, &[IGNORED, SLOW])?;
     // A slow test can need any feature, such as `s3`, without saying so in a `cfg`.
-    let needs_features = |test: &String| slow.contains(test) && has_features(package_of(test));
-    let is_in_suite = |test: &String| {
-        if slow.contains(test) {
-            with_slow
+    let needs_features = |test: &String| WITH_FEATURES.contains(&package_of(test));
+    let tests = ignored.iter().filter(|test| {
+        if slow.contains(*test) {
+            with_slow && !needs_features(test)
         } else {
-            with_fast
+            with_servers
         }
-    };
-    let tests = ignored
-        .iter()
-        .filter(|test| is_in_suite(test) && !needs_features(test));
+    });
     let first_result = nextest.run(&default_build, tests);
 
-    let Some(second_build) = build_with_features(&packages, with_slow) else {
+    let Some(second_build) = build_with_features(&packages).filter(|_| needs_second_build) else {
         return first_result;
     };
+    let in_default_build = nextest.list(&default_build, &[ALL])?;
+    let slow_with_features = nextest.list(&second_build, &[ALL, SLOW])?;
     let mut tests = nextest.list(&second_build, &[ALL])?;
     tests.retain(|test| {
-        !in_default_build.contains(test) || needs_features(test) || package_of(test) == CODECS
+        let is_new = !in_default_build.contains(test);
+        let is_slow = slow.contains(test) || (is_new && slow_with_features.contains(test));
+        let tests_a_feature =
+            is_new || package_of(test) == CODECS || (is_slow && names_a_feature(test));
+        (with_features && tests_a_feature) || (with_slow && is_slow)
     });
-    if !with_slow {
-        let slow = nextest.list(&second_build, &[ALL, SLOW])?;
-        tests.retain(|test| !slow.contains(test));
-    }
     nextest.run(&second_build, tests.iter()).and(first_result)
 }
 
-fn has_features(package: &str) -> bool {
-    WITH_FEATURES.iter().any(|(name, _)| *name == package)
+/// Recognizes a test such as `a_backup_can_be_stored_on_s3`.
+fn names_a_feature(test: &str) -> bool {
+    let mut words = test.split([':', ' ', '_']);
+    words.any(|word| OPTIONAL_FEATURES.contains(&word))
 }
 
 /// Returns the arguments of Cargo for the second build; `None` if none of the packages needs one.
-fn build_with_features(packages: &[&str], with_slow: bool) -> Option<Vec<String>> {
-    let mut arguments = Vec::new();
-    for (package, features) in WITH_FEATURES {
-        if packages.contains(package) && (with_slow || !features.is_empty()) {
-            arguments.push(format!("--package={package}"));
-            arguments.extend(
-                features
-                    .iter()
-                    .map(|feature| format!("--features={package}/{feature}")),
-            );
-        }
-    }
+fn build_with_features(packages: &[&str]) -> Option<Vec<String>> {
+    let mut arguments: Vec<String> = WITH_FEATURES
+        .iter()
+        .filter(|package| packages.contains(package))
+        .map(|package| format!("--package={package}"))
+        .collect();
     if arguments.is_empty() {
         return None;
     }
-    if with_slow {
-        arguments.push("--all-features".to_owned());
-    } else {
-        // Only these targets have tests that depend on a feature.
-        arguments.extend(["--lib".to_owned(), "--test=it".to_owned()]);
-    }
+    arguments.push("--all-features".to_owned());
     Some(arguments)
 }
 
@@ -176,7 +190,7 @@ impl Nextest<'_> {
 
     /// Builds the tests, and returns a line such as `stanchion::it tls::a_test` for each selected one.
     fn list(&self, build: &[String], selection: &[&str]) -> anyhow::Result<BTreeSet<String>> {
-        let mut command = self.command("list --message-format=oneline", build);
+        let mut command = self.command("list --message-format=oneline --color=never", build);
         let lines = shell::output(command.args(selection).args(self.names))?;
         Ok(lines.lines().map(str::to_owned).collect())
     }

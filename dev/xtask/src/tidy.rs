@@ -7,9 +7,9 @@ mod links;
 mod modules;
 mod rust;
 mod sources;
+mod targets;
 
 use std::io::Write as _;
-use std::process::Command;
 
 use anyhow::{Context as _, bail};
 
@@ -39,6 +39,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("features", features::check(&metadata)?),
         ("sources", sources::check(&files)),
         ("modules", modules::check(&files)),
+        ("targets", targets::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
         ("links", links::check(&files)),
     ];
@@ -58,17 +59,15 @@ pub(crate) fn run() -> anyhow::Result<()> {
 
 /// Reads all UTF-8 files that git tracks, and new ones that it does not ignore.
 fn files() -> anyhow::Result<Vec<File>> {
-    let mut list = Command::new("git");
-    list.args([
+    let list = shell::git(&[
         "ls-files",
         "-z",
         "--cached",
         "--others",
         "--exclude-standard",
-    ])
-    .current_dir(shell::root());
+    ])?;
     let mut files = Vec::new();
-    for path in shell::output(&mut list)?.split_terminator('\0') {
+    for path in list.split_terminator('\0') {
         let full = shell::root().join(path);
         // The file was deleted and the deletion is not committed yet, or it is a link to a directory.
         if !full.is_file() {

@@ -174,7 +174,7 @@ fn unpack(release: &Release, directory: &Path) -> anyhow::Result<PathBuf> {
     Ok(unpacked)
 }
 
-/// Copies the binary that `cargo test --workspace` builds into `directory`. `cargo build` would compile all crates again.
+/// Copies the binary that `cargo test --workspace` builds into `directory`. It is the one that `cargo demo` starts.
 fn copy_debug_binary(metadata: &Metadata, directory: &Path) -> anyhow::Result<PathBuf> {
     let mut build = shell::cargo("test --workspace --locked --quiet --no-run");
     shell::run(&mut build)?;
@@ -185,9 +185,9 @@ fn copy_debug_binary(metadata: &Metadata, directory: &Path) -> anyhow::Result<Pa
     Ok(directory.to_owned())
 }
 
-/// Checks that `cargo run`, the first command of the README, starts the same version as the archive.
+/// Checks that `cargo run --release` starts the same version as the archive.
 ///
-/// It uses the profile and the features of the archive, because others would compile all crates again.
+/// It uses the features of the archive, because others would compile all crates again.
 fn check_cargo_run(binary: &Path) -> anyhow::Result<()> {
     let by_cargo = shell::output(dist::cargo("run")?.args(["--", "--version"]))?;
     let by_name = shell::output(Command::new(binary).arg("--version"))?;

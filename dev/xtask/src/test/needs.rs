@@ -65,8 +65,9 @@ const SLOW_SERVERS: &[Need] = &[
     // Local server with the API of Azure Blob Storage.
     Npm("azurite@3"),
 ];
-/// Message brokers that only the slow tests start. ElasticMQ has the API of SQS.
+/// Message brokers, which only a build with their features can test. ElasticMQ has the API of SQS.
 const SLOW_BROKERS: &[Need] = &[
+    RabbitMq,
     Jars("kafka", include_str!("needs/kafka.xml")),
     Jars("elasticmq", include_str!("needs/elasticmq.xml")),
 ];
@@ -142,12 +143,12 @@ pub(super) fn of(packages: &[&str], with_slow_tests: bool) -> BTreeSet<Need> {
     for package in packages {
         let (always, only_slow): (&[&[Need]], &[&[Need]]) = match *package {
             "stanchion" => (
-                &[REDIS, &[PGBOUNCER, RabbitMq], GENERATORS, TOOLS],
+                &[REDIS, &[PGBOUNCER], GENERATORS, TOOLS],
                 &[ASSEMBLER, SLOW_SERVERS, SLOW_BROKERS, SLOW_TOOLS],
             ),
             "stanchion-store" | "stanchion-testkit" => (&[REDIS, &[PGBOUNCER]], &[SLOW_SERVERS]),
-            "stanchion-brokers" => (&[&[RabbitMq]], &[SLOW_BROKERS, &[MOTO]]),
-            "stanchion-storefront" | "stanchion-limiter" => (&[REDIS], &[]),
+            "stanchion-brokers" => (&[], &[SLOW_BROKERS, &[MOTO]]),
+            "stanchion-limiter" => (&[REDIS], &[]),
             "stanchion-incident" => (&[&[Debian("xz", "xz-utils")]], &[]),
             "stanchion-media" => (&[], &[ASSEMBLER]),
             "xtask" => (&[], &[&[CARGO_DENY]]),

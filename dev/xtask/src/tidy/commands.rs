@@ -4,8 +4,8 @@ use super::File;
 use crate::violation::Violation;
 
 const CARGO: &[&str] = &[
-    "add", "bench", "build", "check", "clippy", "doc", "fmt", "install", "run", "test", "lab",
-    "xtask",
+    "add", "bench", "build", "check", "clippy", "demo", "doc", "fmt", "install", "run", "test",
+    "lab", "xtask",
 ];
 const DOCUMENTS: &[&str] = &["README.md", "CONTRIBUTING.md"];
 

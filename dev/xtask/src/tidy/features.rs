@@ -1,10 +1,18 @@
-//! The tests use the features of the default build, and share one build of third-party crates.
+//! The tests use the features of the default build and share one build of third-party crates, and a release has none of their features.
 
 use std::collections::BTreeSet;
 
 use crate::metadata::Metadata;
 use crate::shell;
 use crate::violation::Violation;
+
+/// Packages and features that only tests may need. sqlx is for the transactions of an application that uses our crates.
+const ONLY_FOR_TESTS: [&str; 4] = [
+    "conformance",
+    "sqlx",
+    "stanchion-workspace-hack",
+    "test-util",
+];
 
 pub(super) fn check(metadata: &Metadata) -> anyhow::Result<Vec<Violation>> {
     let is_ours =
@@ -28,12 +36,7 @@ pub(super) fn check(metadata: &Metadata) -> anyhow::Result<Vec<Violation>> {
             )
         })
         .collect();
-    if released.iter().any(|package| package.starts_with("sqlx ")) {
-        violations.push(Violation::new(
-            "stanchion",
-            "compiles sqlx, which only an application's own transactions need",
-        ));
-    }
+    violations.extend(test_features_of_a_release()?);
     for member in metadata.members() {
         let alone = packages(&["--package", &member.name])?;
         if let Some(package) = alone.difference(&tested).find(|package| !is_ours(package)) {
@@ -43,6 +46,15 @@ pub(super) fn check(metadata: &Metadata) -> anyhow::Result<Vec<Violation>> {
     }
     violations.extend(sql_drivers_of_the_limiter()?);
     Ok(violations)
+}
+
+fn test_features_of_a_release() -> anyhow::Result<Vec<Violation>> {
+    let release = tree(&["--package=stanchion", "--features=full", "--edges=no-dev"])?;
+    let words: BTreeSet<&str> = release.split([' ', ',', '\n']).collect();
+    let found = ONLY_FOR_TESTS.iter().filter(|name| words.contains(*name));
+    Ok(found
+        .map(|name| Violation::new("stanchion", format!("a release contains `{name}`")))
+        .collect())
 }
 
 /// A service that keeps its limits in Redis must not have to compile a SQL driver.
@@ -64,22 +76,26 @@ fn sql_drivers_of_the_limiter() -> anyhow::Result<Vec<Violation>> {
     Ok(drivers.map(violation).collect())
 }
 
-/// Lists the packages of a build, each with its features. `conformance` is omitted, because it only adds tests, and so
-/// is the store's `sqlx`, which only adds another kind of transaction.
+/// Lists the packages of a build, each with its features. It omits `conformance`, which only adds tests, the store's `sqlx`, which only
+/// adds another kind of transaction, and the server's `dev`, which selects them.
 fn packages(selection: &[&str]) -> anyhow::Result<BTreeSet<String>> {
-    let mut tree = shell::cargo("tree --locked --prefix none");
-    tree.args(["--format", "{p} {f}"]);
-    // The tree would merge the features of a package that both a macro and the binary use.
-    tree.arg("--edges=no-proc-macro");
-    let text = shell::output(tree.args(selection))?;
-    let text = text
-        .replace(" (*)", "")
+    let text = tree(selection)?
         .replace("conformance,", "")
         .replace("conformance", "")
-        .replace(",sqlx\n", "\n");
+        .replace(",sqlx\n", "\n")
+        .replace("default,dev\n", "default\n");
     Ok(text
         .lines()
         .filter(|line| !line.is_empty())
         .map(str::to_owned)
         .collect())
+}
+
+/// Returns lines such as `tokio v1.54.0 fs,net`.
+fn tree(selection: &[&str]) -> anyhow::Result<String> {
+    let mut tree = shell::cargo("tree --locked --prefix none");
+    tree.args(["--format", "{p} {f}"]);
+    // The tree would merge the features of a package that both a macro and the binary use.
+    tree.arg("--edges=no-proc-macro");
+    Ok(shell::output(tree.args(selection))?.replace(" (*)", ""))
 }

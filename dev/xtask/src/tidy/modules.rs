@@ -21,7 +21,12 @@ fn is_undeclared(path: &str, files: &[File]) -> bool {
     };
     let (above, last) = directory.rsplit_once('/').unwrap_or(("", directory));
     let is_integration_test = last == "tests" && !above.contains("/src");
-    if ["lib", "main"].contains(&name) || CRATE_DIRECTORIES.contains(&last) || is_integration_test {
+    let is_build_script = name == "build" && !path.contains("/src/") && !path.contains("/tests/");
+    if ["lib", "main"].contains(&name)
+        || is_build_script
+        || CRATE_DIRECTORIES.contains(&last)
+        || is_integration_test
+    {
         return false;
     }
     let parents = [".rs", "/lib.rs", "/main.rs"].map(|ending| format!("{directory}{ending}"));

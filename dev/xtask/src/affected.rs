@@ -1,0 +1,237 @@
+//! `cargo xtask affected`: finds the packages whose tests a change can break, for `.ci/run --since`.
+//!
+//! A change of `stanchion-stock` affects that package and all that depend on it. Cargo knows nothing about files outside of the packages,
+//! which any test may read, so a change of `docs/jobs.md` affects everything.
+
+use std::collections::BTreeSet;
+use std::io::Write as _;
+use std::path::Path;
+
+use anyhow::Context as _;
+
+use crate::metadata::{Metadata, Package};
+use crate::shell;
+use crate::test::OPTIONAL_FEATURES;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    /// Commit that has passed the checks
+    since: String,
+    /// Print instead the changed files that have code for an optional feature
+    #[arg(long)]
+    optional: bool,
+}
+
+pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
+    let files = changed_files(&options.since)?;
+    let root = shell::root();
+    let lines: Vec<String> = if options.optional {
+        let read = |path: &str| std::fs::read_to_string(root.join(path)).unwrap_or_default();
+        let is_optional = |file: &String| has_optional_code(file, &read);
+        files.into_iter().filter(is_optional).collect()
+    } else {
+        let metadata = Metadata::load()?;
+        let members: Vec<&Package> = metadata.members().collect();
+        match affected(root, &members, &with_includers(files)?) {
+            Some(names) => names
+                .iter()
+                .map(|name| format!("--package={name}"))
+                .collect(),
+            None => vec!["--workspace".to_owned()],
+        }
+    };
+    for line in lines {
+        writeln!(std::io::stdout(), "{line}")?;
+    }
+    Ok(())
+}
+
+/// Lists the files in which the working tree differs from a commit. A renamed file is listed with both paths.
+fn changed_files(since: &str) -> anyhow::Result<BTreeSet<String>> {
+    let commit = format!("{since}^{{commit}}");
+    let commit = shell::git(&["rev-parse", "--verify", "--quiet", &commit])
+        .with_context(|| format!("`{since}` is not a commit"))?;
+    let tracked = shell::git(&["diff", "-z", "--name-only", "--no-renames", commit.trim()])?;
+    let new = shell::git(&["ls-files", "-z", "--others", "--exclude-standard"])?;
+    let paths = tracked + &new;
+    Ok(paths.split_terminator('\0').map(str::to_owned).collect())
+}
+
+/// Adds the files that name a changed test file. The server's tests include the sample images of `stanchion-media`, for example, and one
+/// of them checks that the tests in the OWASP checklist exist.
+fn with_includers(mut files: BTreeSet<String>) -> anyhow::Result<BTreeSet<String>> {
+    let names: Vec<String> = files
+        .iter()
+        .filter_map(|file| file.split_once("/tests/"))
+        .map(|(package, test)| {
+            let directory = package.rsplit('/').next().unwrap_or(package);
+            format!("{directory}/tests/{test}")
+        })
+        .collect();
+    for source in shell::git(&["ls-files", "-z", "crates/*.rs", "*.md"])?.split_terminator('\0') {
+        // A deleted file includes nothing.
+        let text = std::fs::read_to_string(shell::root().join(source)).unwrap_or_default();
+        if names.iter().any(|name| text.contains(name)) {
+            files.insert(source.to_owned());
+        }
+    }
+    Ok(files)
+}
+
+/// Returns the names of the packages whose tests depend on these files; `None` if that is unknown.
+fn affected<'a>(
+    root: &Path,
+    members: &[&'a Package],
+    files: &BTreeSet<String>,
+) -> Option<BTreeSet<&'a str>> {
+    let mut rebuilt = BTreeSet::new();
+    let mut retested = BTreeSet::new();
+    for file in files {
+        let path = root.join(file);
+        let owner = members
+            .iter()
+            .find(|package| path.starts_with(package.directory()))?;
+        // A manifest can change the features of any other package, and this program runs the checks.
+        if path == owner.manifest_path || owner.name == env!("CARGO_PKG_NAME") {
+            return None;
+        }
+        if path.starts_with(owner.directory().join("tests")) {
+            retested.insert(owner.name.as_str());
+        } else {
+            rebuilt.insert(owner.name.as_str());
+        }
+    }
+    let mut pending: Vec<&str> = rebuilt.iter().copied().collect();
+    while let Some(changed) = pending.pop() {
+        for package in members {
+            for dependency in package.dependencies.iter().filter(|on| on.name == changed) {
+                if dependency.kind.as_deref() == Some("dev") {
+                    retested.insert(&package.name);
+                } else if rebuilt.insert(&package.name) {
+                    pending.push(&package.name);
+                }
+            }
+        }
+    }
+    if !files.is_empty() {
+        // Its tests read the files of other packages, such as the generated messages of gRPC.
+        retested.insert(env!("CARGO_PKG_NAME"));
+    }
+    Some(&rebuilt | &retested)
+}
+
+/// Returns whether a file of the product tests for an optional feature, or any file belongs to a module that is compiled only with one.
+/// The lock file counts too, because it has the versions of their libraries.
+fn has_optional_code(file: &str, read: &impl Fn(&str) -> String) -> bool {
+    let names_a_feature = |code: &str| {
+        let is_named = |feature| code.contains(&format!("feature = \"{feature}\""));
+        OPTIONAL_FEATURES.iter().any(is_named)
+    };
+    let is_product = file.starts_with("crates/") && file.contains("/src/");
+    if file == "Cargo.lock" || (is_product && names_a_feature(&read(file))) {
+        return true;
+    }
+    let mut module = file.trim_end_matches(".rs");
+    while let Some((directory, name)) = module.rsplit_once('/') {
+        for ending in [".rs", "/lib.rs", "/main.rs"] {
+            let parent = read(&format!("{directory}{ending}"));
+            let before = parent.split_once(&format!("mod {name};"));
+            let attributes = before.and_then(|(before, _)| before.rsplit(';').next());
+            if attributes.is_some_and(names_a_feature) {
+                return true;
+            }
+        }
+        module = directory;
+    }
+    false
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metadata::Dependency;
+
+    fn package(name: &str, dependencies: &[(&str, Option<&str>)]) -> Package {
+        let dependencies = dependencies.iter().map(|(name, kind)| Dependency {
+            name: (*name).to_owned(),
+            kind: kind.map(str::to_owned),
+        });
+        Package {
+            name: name.to_owned(),
+            manifest_path: format!("/shop/{name}/Cargo.toml").into(),
+            dependencies: dependencies.collect(),
+            ..Package::default()
+        }
+    }
+
+    /// Returns the affected packages, separated by spaces.
+    fn affected_by(files: &[&str]) -> Option<String> {
+        let members = [
+            package("server", &[("jobs-api", None)]),
+            package("jobs", &[("store", None)]),
+            package("jobs-api", &[("jobs", None)]),
+            package("store", &[("testkit", Some("dev"))]),
+            package("testkit", &[]),
+            package("xtask", &[]),
+        ];
+        let files = files.iter().map(|&file| file.to_owned()).collect();
+        let names = affected(Path::new("/shop"), &members.each_ref(), &files)?;
+        Some(names.into_iter().collect::<Vec<_>>().join(" "))
+    }
+
+    #[test]
+    fn a_change_affects_its_package_and_all_that_are_built_from_it() {
+        for (file, expected) in [
+            ("store/src/feed.sql", "jobs jobs-api server store xtask"),
+            ("jobs-api/README.md", "jobs-api server xtask"),
+            ("store/tests/it/feed.rs", "store xtask"),
+            ("testkit/src/lib.rs", "store testkit xtask"),
+        ] {
+            assert_eq!(affected_by(&[file]).unwrap(), expected, "{file}");
+        }
+        assert_eq!(affected_by(&[]).unwrap(), "");
+    }
+
+    #[test]
+    fn a_change_that_cargo_cannot_follow_affects_everything() {
+        for file in [
+            "docs/jobs.md",
+            "Cargo.lock",
+            "jobs/Cargo.toml",
+            "xtask/src/test.rs",
+            "removed/src/lib.rs",
+        ] {
+            assert_eq!(affected_by(&["server/src/cli.rs", file]), None, "{file}");
+        }
+    }
+
+    #[test]
+    fn a_test_file_affects_the_other_package_that_includes_it() {
+        let samples = "crates/domain/media/tests/it/samples.rs".to_owned();
+        let files = with_includers(BTreeSet::from([samples])).unwrap();
+        let is_server = |file: &String| file.starts_with("crates/server/tests/");
+        assert!(files.iter().any(is_server), "{files:?}");
+    }
+
+    #[test]
+    fn optional_code_is_found_by_its_own_condition_or_that_of_its_module() {
+        let read = |path: &str| match path {
+            "crates/a/src/lib.rs" => {
+                "#[cfg(feature = \"kafka\")]\npub mod kafka;\nmod model;".to_owned()
+            }
+            "crates/a/src/suite.rs" => "#[cfg(feature = \"conformance\")]\nfn run() {}".to_owned(),
+            _ => String::new(),
+        };
+        for file in [
+            "Cargo.lock",
+            "crates/a/src/lib.rs",
+            "crates/a/src/kafka.rs",
+            "crates/a/src/kafka/receiver.rs",
+        ] {
+            assert!(has_optional_code(file, &read), "{file}");
+        }
+        for file in ["crates/a/src/model.rs", "crates/a/src/suite.rs"] {
+            assert!(!has_optional_code(file, &read), "{file}");
+        }
+    }
+}
