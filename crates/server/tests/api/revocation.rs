@@ -5,7 +5,7 @@ use std::time::Duration;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
-use stanchion_testkit::{Fetch as _, assert_contains, hold, problem, small_or_large};
+use stanchion_testkit::{Fetch as _, assert_contains, hold, problem};
 use stanchion_web::auth::{ApiKey, NameSet, Scope};
 use stanchion_web::keys::NewKey;
 
@@ -104,7 +104,7 @@ async fn a_revoked_key_cannot_continue_an_export() {
     let world = World::start().await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     // Each product has 256 kB, so the export is larger than the buffers of the sockets.
-    let count = small_or_large(32, 80);
+    let count = 80;
     let text = "x".repeat(1_000);
     let attributes: Value = (0..4)
         .map(|n| (format!("a{n}"), json!(vec![&text; 64])))

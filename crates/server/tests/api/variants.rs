@@ -152,7 +152,7 @@ async fn products_and_variants_are_listed_in_pages(shop: Shop) {
     create_products(&shop).await;
     let world = &shop.world;
     let key = &shop.key;
-    let all = world.get_as(&key, "/v1/products?details=true");
+    let all = world.get_as(key, "/v1/products?details=true");
     let all = all.fetch().ok().await;
     assert_eq!(
         each(&all["items"], "/slug"),
@@ -164,7 +164,7 @@ async fn products_and_variants_are_listed_in_pages(shop: Shop) {
     assert_eq!(each(&public, "/slug"), json!(["cap", "футболка"]));
     assert_eq!(each(&public, "/variant_count"), json!([1, 2]));
 
-    let all = world.get_as(&key, "/v1/variants").fetch().ok().await;
+    let all = world.get_as(key, "/v1/variants").fetch().ok().await;
     assert_eq!(
         each(&all["items"], "/sku"),
         json!(["CAP", "L", "M", "S", "XS"])

@@ -214,7 +214,9 @@ async fn a_restart_completes_the_images_of_all_colors_and_restores_no_deleted_on
         others.all(|jacket| count(jacket) == 2)
     };
     second.until(path, is_complete).await;
-    second.logs("added the demo images").await;
+    if !is_whole_demo {
+        second.logs("added the demo images").await;
+    }
     let page = second.get(path).await;
     assert_eq!(items(&page).iter().find(is_edited).map(count), Some(1));
     second.stop().await;
@@ -270,7 +272,7 @@ async fn drafts_are_hidden_without_a_key(server: &Server) {
 
 #[tokio::test]
 async fn the_first_page_shows_different_images_that_delay_no_upload() {
-    let site = filled_demo().await;
+    let site = Site::new();
     let server = Server::demo(site.serve()).await;
     let upload = format!("/v1/products/{}/images", server.product("MINE-1").await);
     let upload = server

@@ -4,7 +4,7 @@ use std::ops::Deref;
 
 use stanchion_testkit::Process;
 
-use crate::process::Arguments as _;
+use crate::process::{Arguments as _, new_key};
 use crate::server::Server;
 use crate::site::Site;
 
@@ -53,6 +53,13 @@ impl Deployment {
         let site = Site::on_sqlite().await;
         let command = site.configured(config).without_search();
         Self::run(command.envs(variables), site).await
+    }
+
+    /// Replaces the admin key with one that has only these scopes, to show that they suffice.
+    pub(crate) async fn with_scopes(mut self, scopes: &str) -> Self {
+        let key = new_key(self.command(), scopes).await;
+        self.server = self.server.using(&key);
+        self
     }
 
     pub(crate) fn command(&self) -> Process {

@@ -7,7 +7,7 @@ const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","categories":[
 
 /// Returns the number of products in a file. Even the small form needs more than one batch of an import.
 fn product_count() -> usize {
-    small_or_large(600, data::RETAIL_PRODUCTS)
+    small_or_large(1_100, data::RETAIL_PRODUCTS)
 }
 
 fn retail_products() -> Vec<u8> {

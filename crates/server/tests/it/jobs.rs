@@ -29,7 +29,12 @@ impl JobsClient {
     }
 
     async fn with_config(config: &str) -> Self {
-        Self(Deployment::on_sqlite(&format!("jobs.lease_ms = 1000\n{config}")).await)
+        let deployment = Deployment::on_sqlite(&format!("jobs.lease_ms = 1000\n{config}")).await;
+        Self(
+            deployment
+                .with_scopes("jobs:enqueue,jobs:work,jobs:admin")
+                .await,
+        )
     }
 
     pub(crate) async fn enqueue(&self, kind: &str, args: Value) -> String {

@@ -124,7 +124,9 @@ pub(super) async fn instantiate<Fut: Future<Output = ()>>(
 
 pub(super) async fn copy(server: &Arc<Server>, source: &str) -> Database {
     let name = format!("test_{:x}", Entropy::system().below(u64::MAX));
-    admin(server, &format!("CREATE DATABASE {name} TEMPLATE {source}")).await;
+    // Copying the files takes a third less CPU time than the default, which writes every page to the log.
+    let create = format!("CREATE DATABASE {name} TEMPLATE {source} STRATEGY FILE_COPY");
+    admin(server, &create).await;
     Database {
         server: Arc::clone(server),
         url: server.url(&name),

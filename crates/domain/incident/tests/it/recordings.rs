@@ -8,7 +8,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use stanchion_incident::ingest::otlp::read_json;
 use stanchion_incident::*;
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{assert_contains, small_or_large};
 
 use crate::detection::Arrivals;
 use crate::files::{explain_recording, recording};
@@ -38,6 +38,7 @@ fn each_recording_has_its_cause_with_and_without_the_onset() {
         let onsets = match label["onset"].as_i64() {
             Some(onset) => vec![onset * SECOND],
             None => (1..12)
+                .step_by(small_or_large(5, 1))
                 .map(|step| start + (end - start) / 12 * step)
                 .collect::<Vec<_>>(),
         };
@@ -98,7 +99,8 @@ fn a_fault_without_a_rule_shows_its_fact_and_claims_no_cause() {
 #[ignore = "needs STANCHION_DATA and xz"]
 fn each_recorded_fault_opens_one_incident() {
     for_each_recording("otel-shop", |name, label, batch| {
-        for [gateway, others] in [[0, 0], [12, 12], [0, 60], [60, 0]] {
+        let delays = small_or_large(vec![[0, 60]], vec![[0, 0], [12, 12], [0, 60], [60, 0]]);
+        for [gateway, others] in delays {
             let mut arrivals = Arrivals::default();
             let mut at = 0;
             for span in &batch.spans {

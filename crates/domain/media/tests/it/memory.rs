@@ -82,30 +82,17 @@ fn a_baseline_jpeg_of_50_megapixels_needs_less_than_200_megabytes() {
 
 #[test]
 fn no_format_needs_more_memory_than_the_probe_estimates() {
-    let height = |pixels: u32| small_or_large(pixels / 3, pixels);
-    assert_peak(
-        "progressive",
-        &progressive_jpeg(3000, height(2000)),
-        120_000_000,
-    );
-    assert_peak("png", &png(5000, height(3000)), 130_000_000);
-    assert_peak(
-        "interlaced",
-        &interlaced_png(1500, height(1000)),
-        60_000_000,
-    );
-    assert_peak("webp", &webp(3000, height(2000)), 130_000_000);
+    assert_peak("progressive", &progressive_jpeg(3000, 2000), 120_000_000);
+    assert_peak("png", &png(5000, 3000), 130_000_000);
+    assert_peak("interlaced", &interlaced_png(1500, 1000), 60_000_000);
+    assert_peak("webp", &webp(3000, 2000), 130_000_000);
     assert_peak(
         "transparent webp",
-        &transparent_webp(2000, height(1500)),
+        &transparent_webp(2000, 1500),
         130_000_000,
     );
-    assert_peak(
-        "animated webp",
-        &animated_webp(2000, height(1500), 2),
-        130_000_000,
-    );
-    assert_peak("gif", &gif(3000, height(2000), 2), 100_000_000);
+    assert_peak("animated webp", &animated_webp(2000, 1500, 2), 130_000_000);
+    assert_peak("gif", &gif(3000, 2000, 2), 100_000_000);
 }
 
 #[test]

@@ -256,7 +256,7 @@ async fn only_editors_who_ask_for_details_get_the_entries() {
         assert_eq!(refused.status(), StatusCode::FORBIDDEN, "{path}");
     }
     for (details, expected) in [(false, Value::Null), (true, entries())] {
-        let path = format!("{}?details={details}", variant_path);
+        let path = format!("{variant_path}?details={details}");
         let saved = shop.patch(&path, json!({})).await;
         assert_eq!(saved["markets"], expected);
     }
@@ -299,7 +299,7 @@ async fn an_entry_that_is_sent_back_can_have_unknown_fields() {
 async fn the_variant_routes_still_ignore_unknown_parameters() {
     let shop = Shop::start().await;
     let variant_path = create_lamp(&shop).await;
-    let path = format!("{}?cache_buster=1", variant_path);
+    let path = format!("{variant_path}?cache_buster=1");
     let variant = shop.get(&path).await;
     shop.send(Method::PUT, &path, variant).ok().await;
     shop.patch(&path, json!({"cost": 1})).await;

@@ -32,7 +32,7 @@ impl Importer {
                 .expect("a lock")
                 .get(&uri.to_string())
                 .copied();
-            let image = seed.map(|seed| photo(seed));
+            let image = seed.map(photo);
             image.ok_or(StatusCode::NOT_FOUND)
         };
         let listener = TcpListener::bind("127.0.0.2:0").await.expect("a port");

@@ -40,7 +40,13 @@ impl ImagesClient {
     pub(super) async fn with(change: impl FnOnce(Process) -> Process) -> Self {
         let site = Site::on_sqlite().await;
         let command = change(Self::quick(site.command(&[])));
-        Self(Deployment::run(command, site).await)
+        let scopes = "catalog:read,catalog:write,jobs:admin,jobs:enqueue,jobs:work";
+        Self(
+            Deployment::run(command, site)
+                .await
+                .with_scopes(scopes)
+                .await,
+        )
     }
 
     /// Starts the server with one environment variable.

@@ -1,7 +1,7 @@
 //! Autoscaling of the worker processes for images.
 
 use serde_json::json;
-use stanchion_testkit::patiently;
+use stanchion_testkit::{eventually, patiently};
 
 use super::client::{ImagesClient, image_id, lamp};
 use crate::process::{DEADLINE, terminate};
@@ -34,7 +34,7 @@ async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
             metrics_at(line).await.lines().any(|line| line == running)
         }
     };
-    patiently("the maximum number of workers runs", DEADLINE, runs(3)).await;
+    eventually("the maximum number of workers runs", DEADLINE, runs(3)).await;
     for image in &images {
         client.rendered(image, 6).await;
     }

@@ -50,7 +50,7 @@ async fn render(name: &str, image: &[u8], encoding: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_accepted_image_is_rendered_within_the_memory_limit() {
-    // The small form keeps the full size only for the largest image.
+    // The small form keeps the full size for the largest image and for a PNG, which has another decoder.
     let rows = |height: u32| small_or_large(height / 20, height);
     let progressive = jpeg_with(&scene(3000, rows(2000)), 3000, rows(2000), |encoder| {
         encoder.set_progressive(true);
@@ -62,7 +62,7 @@ async fn every_accepted_image_is_rendered_within_the_memory_limit() {
         ("progressive JPEG", progressive),
         ("tall JPEG", jpeg(790, rows(12_000))),
         ("CMYK", inks),
-        ("PNG", png(5000, rows(3000))),
+        ("PNG", png(5000, 3000)),
         ("interlaced PNG", interlaced_png(1500, rows(1000))),
         ("WebP", webp(3000, rows(2000))),
         ("transparent WebP", transparent_webp(1500, rows(1000))),
