@@ -25,14 +25,18 @@ pub(crate) struct Options {
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let files = changed_files(&options.since)?;
     let root = shell::root();
+    // A deleted file is empty.
+    let read = |path: &str| std::fs::read_to_string(root.join(path)).unwrap_or_default();
     let lines: Vec<String> = if options.optional {
-        let read = |path: &str| std::fs::read_to_string(root.join(path)).unwrap_or_default();
         let is_optional = |file: &String| has_optional_code(file, &read);
         files.into_iter().filter(is_optional).collect()
     } else {
+        let sources = shell::git(&["ls-files", "-z", "crates/*.rs", "*.md"])?;
+        let sources: Vec<&str> = sources.split_terminator('\0').collect();
+        let files = with_includers(files, &sources, &read);
         let metadata = Metadata::load()?;
-        let members: Vec<&Package> = metadata.members().collect();
-        match affected(root, &members, &with_includers(files)?) {
+        let packages: Vec<&Package> = metadata.members().collect();
+        match affected(root, &packages, &files) {
             Some(names) => names
                 .iter()
                 .map(|name| format!("--package={name}"))
@@ -59,7 +63,11 @@ fn changed_files(since: &str) -> anyhow::Result<BTreeSet<String>> {
 
 /// Adds the files that name a changed test file. The server's tests include the sample images of `stanchion-media`, for example, and one
 /// of them checks that the tests in the OWASP checklist exist.
-fn with_includers(mut files: BTreeSet<String>) -> anyhow::Result<BTreeSet<String>> {
+fn with_includers(
+    mut files: BTreeSet<String>,
+    sources: &[&str],
+    read: &impl Fn(&str) -> String,
+) -> BTreeSet<String> {
     let names: Vec<String> = files
         .iter()
         .filter_map(|file| file.split_once("/tests/"))
@@ -68,14 +76,13 @@ fn with_includers(mut files: BTreeSet<String>) -> anyhow::Result<BTreeSet<String
             format!("{directory}/tests/{test}")
         })
         .collect();
-    for source in shell::git(&["ls-files", "-z", "crates/*.rs", "*.md"])?.split_terminator('\0') {
-        // A deleted file includes nothing.
-        let text = std::fs::read_to_string(shell::root().join(source)).unwrap_or_default();
+    for &source in sources {
+        let text = read(source);
         if names.iter().any(|name| text.contains(name)) {
             files.insert(source.to_owned());
         }
     }
-    Ok(files)
+    files
 }
 
 /// Returns the names of the packages whose tests depend on these files; `None` if that is unknown.
@@ -207,10 +214,14 @@ mod tests {
 
     #[test]
     fn a_test_file_affects_the_other_package_that_includes_it() {
-        let samples = "crates/domain/media/tests/it/samples.rs".to_owned();
-        let files = with_includers(BTreeSet::from([samples])).unwrap();
-        let is_server = |file: &String| file.starts_with("crates/server/tests/");
-        assert!(files.iter().any(is_server), "{files:?}");
+        let read = |path: &str| match path {
+            "server/tests/images.rs" => "#[path = \"../../media/tests/samples.rs\"]".to_owned(),
+            _ => String::new(),
+        };
+        let samples = "crates/media/tests/samples.rs";
+        let sources = ["server/tests/images.rs", "server/tests/jobs.rs"];
+        let files = with_includers(BTreeSet::from([samples.to_owned()]), &sources, &read);
+        assert_eq!(files, [samples, sources[0]].map(str::to_owned).into());
     }
 
     #[test]
