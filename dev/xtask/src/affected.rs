@@ -127,15 +127,16 @@ fn affected<'a>(
     Some(&rebuilt | &retested)
 }
 
-/// Returns whether a file of the product tests for an optional feature, or any file belongs to a module that is compiled only with one.
-/// The lock file counts too, because it has the versions of their libraries.
+/// Returns whether a source file of the product has a `cfg` for an optional feature, or any file belongs to a module that is compiled only
+/// with one. The lock file and the manifests count too, because they have the versions and the features of the optional libraries.
 fn has_optional_code(file: &str, read: &impl Fn(&str) -> String) -> bool {
     let names_a_feature = |code: &str| {
         let is_named = |feature| code.contains(&format!("feature = \"{feature}\""));
         OPTIONAL_FEATURES.iter().any(is_named)
     };
     let is_product = file.starts_with("crates/") && file.contains("/src/");
-    if file == "Cargo.lock" || (is_product && names_a_feature(&read(file))) {
+    let is_manifest = file.ends_with("Cargo.toml") && !file.starts_with("dev/");
+    if file == "Cargo.lock" || is_manifest || (is_product && names_a_feature(&read(file))) {
         return true;
     }
     let mut module = file.trim_end_matches(".rs");
@@ -235,6 +236,7 @@ mod tests {
         };
         for file in [
             "Cargo.lock",
+            "crates/a/Cargo.toml",
             "crates/a/src/lib.rs",
             "crates/a/src/kafka.rs",
             "crates/a/src/kafka/receiver.rs",

@@ -1,6 +1,7 @@
 //! Tests of the build settings that Cargo makes us repeat.
 
 use crate::shell;
+use crate::test::OPTIONAL_FEATURES;
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(shell::root().join(path)).unwrap()
@@ -42,4 +43,14 @@ fn the_handbook_names_our_options_for_sqlite() {
     let (_, rest) = handbook.split_once("LIBSQLITE3_FLAGS=\"").unwrap();
     let (named, _) = rest.split_once('"').unwrap();
     assert_eq!(named.replace("\\\n", ""), ours);
+}
+
+#[test]
+fn the_checks_know_every_optional_feature_of_the_server() {
+    let manifest = read("crates/server/Cargo.toml");
+    let (_, rest) = manifest.split_once("\nfull = ").unwrap();
+    let full: Vec<&str> = serde_json::from_str(rest.lines().next().unwrap()).unwrap();
+    for feature in full {
+        assert!(OPTIONAL_FEATURES.contains(&feature), "{feature}");
+    }
 }

@@ -85,6 +85,13 @@ impl Options {
         let find = |name: &String| Ok(metadata.package(name)?.name.as_str());
         self.package.iter().map(find).collect()
     }
+
+    /// Keeps a misspelled name from passing. With `--all`, the names may have selected only tests of `cargo test`.
+    fn check_names(&self, tests_run: usize) -> anyhow::Result<()> {
+        let is_fine = tests_run > 0 || self.names.is_empty() || self.suite.all;
+        anyhow::ensure!(is_fine, "no test of this suite matches {:?}", self.names);
+        Ok(())
+    }
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
@@ -127,10 +134,11 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
             with_servers
         }
     });
-    let first_result = nextest.run(&default_build, tests);
+    let first_tests: Vec<&String> = tests.collect();
+    let first_result = nextest.run(&default_build, &first_tests);
 
     let Some(second_build) = build_with_features(&packages).filter(|_| needs_second_build) else {
-        return first_result;
+        return first_result.and(options.check_names(first_tests.len()));
     };
     let in_default_build = nextest.list(&default_build, &[ALL])?;
     let slow_with_features = nextest.list(&second_build, &[ALL, SLOW])?;
@@ -142,7 +150,9 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
             is_new || package_of(test) == CODECS || (is_slow && names_a_feature(test));
         (with_features && tests_a_feature) || (with_slow && is_slow)
     });
-    nextest.run(&second_build, tests.iter()).and(first_result)
+    let second_tests: Vec<&String> = tests.iter().collect();
+    nextest.run(&second_build, &second_tests)?;
+    first_result.and(options.check_names(first_tests.len() + second_tests.len()))
 }
 
 /// Recognizes a test such as `a_backup_can_be_stored_on_s3`.
@@ -196,14 +206,10 @@ impl Nextest<'_> {
     }
 
     /// Runs the tests of these lines of [`Nextest::list`].
-    fn run<'a>(
-        &self,
-        build: &[String],
-        tests: impl Iterator<Item = &'a String>,
-    ) -> anyhow::Result<()> {
+    fn run(&self, build: &[String], tests: &[&String]) -> anyhow::Result<()> {
         let mut command = self.command("run", build);
         command.args([ALL, "--no-tests=pass", "--filterset=none()"]);
-        for (binary, name) in tests.filter_map(|test| test.split_once(' ')) {
+        for (binary, name) in tests.iter().filter_map(|test| test.split_once(' ')) {
             command.arg(format!("--filterset=binary_id(={binary}) & test(={name})"));
         }
         let line = format!("cargo nextest run {}", build.join(" "));

@@ -34,12 +34,17 @@ async fn the_version_shows_the_commit_and_each_feature_of_a_full_build() {
     assert_eq!(version.contains("a build between releases"), is_unreleased);
 }
 
-// The tests have the development profile.
 #[tokio::test]
 async fn a_development_build_says_so_and_names_the_command_for_speed() {
     let note = "development, several times slower than `cargo build --release`";
     let site = Site::new();
-    assert_contains(&site.succeed(&["--version"]).await, note);
+    let version = site.succeed(&["--version"]).await;
+    // Cargo puts the binary into a directory that is named after the profile.
+    if env!("CARGO_BIN_EXE_stanchion").ends_with("/release/stanchion") {
+        assert!(!version.contains(note), "{version}");
+        return;
+    }
+    assert_contains(&version, note);
     for arguments in [&["serve", "--listen", "127.0.0.1:0"][..], &["work"]] {
         let running = site.command(arguments).start();
         running.wait_for_line(note, crate::process::DEADLINE).await;
