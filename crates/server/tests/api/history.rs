@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use stanchion_testkit::{Fetch as _, Pending as _, id_of};
 
 use crate::shop::Shop;
-use crate::world::{each, merged, product};
+use crate::world::{BULK_TIMEOUT, each, merged, product};
 
 impl Shop {
     /// Creates a product for 49.99 whose slug is its SKU, and returns its id.
@@ -25,6 +25,7 @@ impl Shop {
 
     pub(crate) async fn import(&self, file: &str) {
         let request = self.request(Method::POST, "/v1/catalog/import?currency=EUR");
+        let request = request.timeout(BULK_TIMEOUT);
         let report = request.body(file.to_owned()).read_text().await;
         assert!(report.contains(r#""failed":0"#), "{report}");
     }

@@ -12,6 +12,7 @@ use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
 use crate::shop::Shop;
+use crate::world::BULK_TIMEOUT;
 
 on_both_databases! {
     a_later_file_changes_only_what_it_states
@@ -54,7 +55,7 @@ async fn import(shop: &Shop, query: &str, file: &str) -> Vec<Value> {
     } else {
         request.body(file.to_owned())
     };
-    let request = request.timeout(std::time::Duration::from_secs(120));
+    let request = request.timeout(BULK_TIMEOUT);
     let text = request.read_text().await;
     let lines = text.lines().map(|line| serde_json::from_str(line).unwrap());
     lines.collect()

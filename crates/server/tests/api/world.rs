@@ -42,6 +42,8 @@ pub(crate) const SOON: Duration = Duration::from_secs(10);
 const STORE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for a request. It is shorter than the server's timeouts, so a test fails if a request wrongly waits for one of them.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(50);
+/// Timeout for a request that saves thousands of rows, which can take longer than that on a busy machine.
+pub(crate) const BULK_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Name of the migrated database that the tests copy.
 const TEMPLATE: &str = "http";

@@ -106,9 +106,9 @@ pub(crate) async fn terminate(running: &Running) {
     assert_exit(running, 0).await;
 }
 
-/// Creates an API key with these scopes.
+/// Creates an API key with these scopes. The short timeouts that a test has chosen for its server do not apply.
 pub(crate) async fn new_key(process: Process, scopes: &str) -> String {
-    Server::create_key(process, scopes).await
+    Server::create_key(process.envs(GENEROUS_TIMEOUTS), scopes).await
 }
 
 /// Runs a command, expects exit code 1 and returns its standard error.

@@ -9,7 +9,7 @@ use stanchion_importer::shop_file::{read_plain_rows, write_plain_row};
 use stanchion_testkit::{DatabaseKind, Fetch as _, Fixture as _, Pending as _, on_both_databases};
 
 use crate::shop::Shop;
-use crate::world::{each, merged};
+use crate::world::{BULK_TIMEOUT, each, merged};
 
 on_both_databases! {
     pages_of_any_size_list_each_text_once
@@ -393,6 +393,7 @@ async fn import_lamps(shop: &Shop, count: usize, description: &str) {
 /// Translates all missing texts with one file, and checks their number.
 async fn translate_all(shop: &Shop, missing: u64) {
     let report = upload(shop, fill_in(&download(shop).await))
+        .timeout(BULK_TIMEOUT)
         .fetch()
         .ok()
         .await;

@@ -11,7 +11,7 @@ use stanchion_testkit::{Process, assert_contains, id_of, small_or_large};
 use tokio::sync::{RwLock, mpsc};
 
 use crate::process::DEADLINE;
-use crate::server::Server;
+use crate::server::{Server, product};
 
 const UNITS: i64 = 100_000;
 const CLIENTS: usize = 8;
@@ -33,13 +33,17 @@ impl ServerPair {
     /// Starts the servers and adds stock.
     pub(super) async fn open(first: Process, second: Process) -> Arc<Self> {
         let first = Server::with_key(first).await;
-        first.product("HOT").await;
-        first.adjust("HOT", UNITS).await;
-        Arc::new(Self {
+        let pair = Self {
             key: first.key.clone(),
             servers: [first, Server::start(second).await].map(RwLock::new),
             attempted: Mutex::default(),
-        })
+        };
+        let mut hot = product("HOT");
+        hot["stock"] = json!({"on_hand": UNITS});
+        // The servers have short timeouts, so this request can need another attempt too.
+        let create = (Method::POST, "/v1/products");
+        pair.send(create, "stock", hot, 0).await;
+        Arc::new(pair)
     }
 
     /// Reserves a unit and then amends the reservation to two.
@@ -51,7 +55,7 @@ impl ServerPair {
         self.send(amend, &format!("{key}-2"), body(2), first).await
     }
 
-    /// Sends a request that must succeed, and returns the id of its reservation.
+    /// Sends a request that must succeed, and returns the id in its response.
     async fn send(&self, route: (Method, &str), key: &str, body: Value, first: usize) -> String {
         let (status, body) = self.decided(route, key, &body, first).await;
         assert!(status < 300, "{key}: {status} {body}");
