@@ -75,7 +75,7 @@ async fn units_that_were_sold_untracked_are_not_sold_again(world: World) {
     shop.edit_product("LAMP", counted).ok().await;
     assert_eq!(shop.quantities("LAMP").await, (6, 5, 1));
     let after = now["next_cursor"].as_str().unwrap();
-    let shortages = format!("/v1/changes?topic=shortage&after={after}");
+    let shortages = format!("/v1/changes?topic=shortage&wait_seconds=0&after={after}");
     let shortages = shop.get_as(&reader, &shortages).fetch().ok().await;
     assert_eq!(shortages["items"], json!([]));
     shop.settle(&first_cart, "confirm").ok().await;
