@@ -217,13 +217,7 @@ pub(crate) fn executable(
         }
     }
     let built = build
-        .args([
-            "build",
-            "--release",
-            "--bin",
-            name,
-            "--message-format=json",
-        ])
+        .args(["build", "--release", "--bin", name, "--message-format=json"])
         .args(arguments)
         .stderr(std::process::Stdio::inherit())
         .output()?;
