@@ -224,7 +224,9 @@ impl Monitoring {
 }
 
 async fn by_detector(fault: &str) {
-    let (demo, _server) = Demo::start(&[]).await;
+    // On a fast CPU, the crowd on a hot SKU waits only for a few batches, so the p95 rises by about 90 ms.
+    let min_shift = (fault == "hot-sku").then_some(("STANCHION_INCIDENT__MIN_SHIFT_MS", "50"));
+    let (demo, _server) = Demo::start(min_shift.as_slice()).await;
     let monitoring = Monitoring::start(&demo, &[]).await;
     monitoring
         .check(&demo, &demo.find(fault).await, &[fault])
