@@ -47,7 +47,7 @@ pub use pgbouncer::PgBouncer;
 pub use ports::free_port;
 pub use postgres::{
     Database, Exchange, Paused, Plan, Postgres, PostgresOptions, PostgresPair, PostgresProxy,
-    full_scan,
+    UNUSUAL_DEFAULTS, full_scan,
 };
 pub use process::{Process, Running};
 pub use proxy::{Direction, Proxy};

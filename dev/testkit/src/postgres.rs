@@ -18,6 +18,9 @@ pub use self::pair::PostgresPair;
 pub use self::plan::{Plan, full_scan};
 pub use self::proxy::{Exchange, Paused, PostgresProxy};
 
+/// SQL that gives later sessions of the current database unusual defaults, such as a stricter isolation level.
+pub const UNUSUAL_DEFAULTS: &str = include_str!("postgres/unusual_defaults.sql");
+
 const PAGE_BYTES: u64 = 8192;
 
 /// Options of a private PostgreSQL server.

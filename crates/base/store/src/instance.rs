@@ -100,7 +100,8 @@ async fn renew_postgres(
     let renew = query_scalar(RENEW_POSTGRES).bind(instance).bind(new);
     let was_copied: Option<bool> = renew.fetch_optional(&mut tx).await?;
     if was_copied == Some(true) {
-        tx.remove_timeout();
+        // A restored feed can be large.
+        tx.allow_long_work().await?;
         script(CLEAR_FEED).execute(&mut tx).await?;
     }
     tx.commit().await?;

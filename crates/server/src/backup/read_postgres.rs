@@ -26,8 +26,8 @@ pub(super) async fn copy(
     schema: &Schema,
 ) -> Result<Connection, StoreError> {
     let mut snapshot = postgres.begin().await?;
-    snapshot.remove_timeout();
     script(SNAPSHOT).execute(&mut snapshot).await?;
+    snapshot.allow_long_work().await?;
     let known = compare(tables(&database, "main", schema)?, &mut snapshot, schema).await?;
     // Columns of a newer release get the names and types that its own backups have.
     for ((table, column), (_, kind)) in known.only_postgres {

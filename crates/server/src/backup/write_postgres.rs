@@ -38,7 +38,7 @@ pub(super) async fn copy(
     schema: &Schema,
 ) -> Result<(), ArchiveError> {
     let mut tx = postgres.begin().await?;
-    tx.remove_timeout();
+    tx.allow_long_work().await.map_err(StoreError::from)?;
     script(BEGIN)
         .execute(&mut tx)
         .await

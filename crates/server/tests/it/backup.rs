@@ -12,7 +12,8 @@ use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 use serde_json::{Value, json};
 use stanchion_testkit::{
-    Fetch as _, Postgres, Process, S3, TempDir, assert_contains, eventually, id_of, small_or_large,
+    Fetch as _, Postgres, Process, S3, TempDir, UNUSUAL_DEFAULTS, assert_contains, eventually,
+    id_of, small_or_large,
 };
 
 use crate::process::{Arguments as _, DEADLINE, fail, finish, new_key, stanchion, succeed};
@@ -330,6 +331,7 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     let site = Site::new();
     let directory = site.path();
     let postgres = Postgres::shared().await.empty_database().await;
+    postgres.psql(UNUSUAL_DEFAULTS).await;
     let mut database = SHOP;
     let mut server = start(directory, database).await;
     let key = server.key.clone();

@@ -6,7 +6,9 @@ mod pair;
 mod quotas;
 mod storm;
 
-use stanchion_testkit::{PgBouncer, Postgres, Proxy, assert_contains, eventually, small_or_large};
+use stanchion_testkit::{
+    PgBouncer, Postgres, Proxy, UNUSUAL_DEFAULTS, assert_contains, eventually, small_or_large,
+};
 
 use self::faults::{ACQUIRE_TIMEOUT_MS, FaultPlan, Targets};
 use self::pair::{ServerPair, Stored};
@@ -41,6 +43,7 @@ async fn slow_acknowledged_reservations_survive_kills_and_lost_connections_throu
 async fn survive_kills_and_lost_connections(is_pooled: bool) {
     let faults = FaultPlan::new();
     let postgres = Postgres::start_durable().await;
+    postgres.psql(UNUSUAL_DEFAULTS).await;
     let mut port = postgres.port();
     let mut pooler = None;
     if is_pooled {

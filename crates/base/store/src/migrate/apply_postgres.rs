@@ -115,7 +115,7 @@ impl Runner<'_> {
 
     async fn attempt_in_transaction(&self) -> Result<bool, StoreError> {
         let mut tx = self.postgres.begin().await?;
-        tx.remove_timeout();
+        tx.allow_long_work().await?;
         self.configure(&mut tx, LOCK_TIMEOUT).await?;
         script(LOCK_TRANSACTION).execute(&mut tx).await?;
         let is_missing = self.is_missing(&mut tx).await?;

@@ -4,4 +4,4 @@ SELECT format('DROP INDEX CONCURRENTLY %I.%I', n.nspname, c.relname)
 FROM pg_index AS i
 JOIN pg_class AS c ON c.oid = i.indexrelid
 JOIN pg_namespace AS n ON n.oid = c.relnamespace
-WHERE NOT i.indisvalid AND n.nspname = 'stanchion_' || $1 AND c.relname::text = ANY (regexp_split_to_array($2, '\W+'))
+WHERE NOT i.indisvalid AND n.nspname = 'stanchion_' || $1 AND c.relname::text = ANY (regexp_split_to_array($2, '[^[:alnum:]_]+'))

@@ -3,5 +3,6 @@ SELECT pg_backend_pid(),
     set_config('lock_timeout', $1, $2),
     -- Unlike a request, a step may have to read a whole table.
     set_config('statement_timeout', '0', $2),
+    (SELECT set_config('transaction_timeout', '0', $2) WHERE current_setting('transaction_timeout', true) IS NOT NULL),
     set_config('enable_seqscan', 'on', $2),
     set_config('application_name', 'stanchion migrate', $2)

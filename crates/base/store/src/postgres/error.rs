@@ -183,8 +183,10 @@ fn by_code(
             ))
         }
         "53300" => StoreError::Busy("the database server has reached its connection limit"),
-        // Shutdown, crash, startup, idle transaction timeout.
-        "57P01" | "57P02" | "57P03" | "25P03" => StoreError::Unavailable(message.to_owned()),
+        // Shutdown, crash, startup, and the timeouts that end a session.
+        "57P01" | "57P02" | "57P03" | "57P05" | "25P03" | "25P04" => {
+            StoreError::Unavailable(message.to_owned())
+        }
         // Connection errors, rejected logins, a missing database and system errors.
         _ if ["08", "28", "3D", "58"].contains(&code.get(..2).unwrap_or_default()) => {
             StoreError::Unavailable(message.to_owned())

@@ -7,6 +7,12 @@ use super::PgError;
 use super::tls::Certificates;
 use crate::{StoreConfig, StoreError};
 
+/// Our writes wait for a lock, and then read what its holder has committed. At a stricter level they would read an older snapshot, and
+/// could oversell without an error. So we never inherit the level from the role or the database.
+pub(super) const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED";
+/// The same for statements without a transaction. It is the last option, so it overrides those of the operator.
+const DEFAULT_ISOLATION: &str = r" -c default_transaction_isolation=read\ committed";
+
 /// Everything that is needed to connect to one host.
 #[derive(Clone)]
 pub(super) struct Options {
@@ -44,6 +50,7 @@ impl Options {
             }
             options.extend([" -c ", name, "=", &value]);
         }
+        options.push_str(DEFAULT_ISOLATION);
         // A pooler rejects unknown settings, and the next transaction can have another server connection.
         if !config.pooler {
             self.config.options(options.trim_start());
@@ -55,7 +62,7 @@ impl Options {
 
 /// Returns the statements that begin a transaction. Behind a pooler, each transaction needs the settings again.
 pub(super) fn begin(config: &StoreConfig) -> String {
-    let mut sql = "BEGIN".to_owned();
+    let mut sql = BEGIN.to_owned();
     if config.pooler {
         for (name, value) in settings(config) {
             sql.extend(["; SET LOCAL ", name, " = '", &value, "'"]);

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::options::Options;
+use super::options::{BEGIN, Options};
 use super::request::{Kind, Request};
 use super::wire::Wire;
 use super::{Executor as _, Flight, PgError, Responses, query_scalar};
@@ -25,7 +25,7 @@ pub(super) async fn probe(options: Options, timeout: Duration) -> bool {
 }
 
 pub(super) async fn tracks_statements(wire: &mut Wire) -> Result<bool, PgError> {
-    let begin = Request::new(Kind::Begin, "BEGIN");
+    let begin = Request::new(Kind::Begin, BEGIN);
     wire.send(Flight(vec![begin.into()])).await?;
     let mut flight = Flight::new();
     let is_renamed = flight.add(query_scalar(IS_RENAMED).bind(IS_RENAMED));

@@ -6,8 +6,10 @@ use std::time::Duration;
 use futures_util::future::{self, BoxFuture};
 
 use super::request::{Kind, Request};
-use super::{Connection, Executor, Flight, PgError, Responses};
+use super::{Connection, Executor, Flight, PgError, Responses, script};
 use crate::{StoreError, observe};
+
+const LONG_WORK: &str = include_str!("long_work.sql");
 
 /// An open transaction that someone else commits: a [`PgTransaction`], or one from the application's own sqlx pool.
 pub trait InTransaction: Executor {
@@ -56,9 +58,11 @@ impl PgTransaction {
         }
     }
 
-    /// Waits for responses without a time limit. Call it if the transaction lifts the server's `statement_timeout`.
-    pub fn remove_timeout(&mut self) {
+    /// Prepares the transaction for work on whole tables, such as a backup: allows sequential scans, and lifts the time limits of its
+    /// statements and of the transaction itself. Waits for locks stay bounded. This costs a round trip, and takes the snapshot.
+    pub async fn allow_long_work(&mut self) -> Result<(), PgError> {
         self.connection.timeout = Duration::MAX;
+        script(LONG_WORK).execute(self).await.map(drop)
     }
 
     /// Sends the deferred statements and `COMMIT` in one flight. If the future is dropped, the transaction can still commit.

@@ -10,6 +10,7 @@ mod objects;
 mod pending;
 mod postgres;
 mod postgres_barrier;
+mod postgres_defaults;
 mod postgres_flights;
 mod postgres_hints;
 mod postgres_history;

@@ -176,7 +176,7 @@ async fn a_line_that_an_old_server_has_left_is_admitted_in_a_backup() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn a_sweep_says_if_the_isolation_level_prevents_admission() {
+async fn a_sweep_admits_jobs_whatever_the_default_isolation_level_is() {
     let (_, database) = databases::postgres().await;
     let name = database.name();
     let setup = format!(
@@ -185,6 +185,7 @@ async fn a_sweep_says_if_the_isolation_level_prevents_admission() {
     );
     database.psql(&setup).await;
     let job_store = stanchion_jobs::open(&databases::open(database.url()).await);
-    let error = job_store.sweep(9).await.unwrap_err().to_string();
-    assert!(error.contains("default_transaction_isolation"), "{error}");
+    job_store.sweep(9).await.unwrap();
+    let admitted = "SELECT run_at <= now() FROM stanchion_jobs.jobs";
+    assert_eq!(database.psql(admitted).await, "t");
 }

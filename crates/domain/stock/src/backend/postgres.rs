@@ -20,7 +20,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::postgres::{
-    Flight, InTransaction, PgQuery, PgTransaction, query, query_as, query_scalar, script,
+    Flight, InTransaction, PgQuery, PgTransaction, query, query_as, query_scalar,
 };
 use stanchion_store::{
     Barrier, Postgres, Reserved, SharedReads, Store, StoreError, Transaction, Tx,
@@ -37,9 +37,10 @@ use take::Shortcut;
 use view::ViewReader;
 
 const PRUNE: &str = include_str!("postgres/prune.sql");
-const UNBOUNDED: &str = "SET LOCAL statement_timeout = 0; SET LOCAL enable_seqscan = on";
 const LOCK_TIMEOUT: &str = "SELECT current_setting('lock_timeout')";
 const SET_LOCK_TIMEOUT: &str = "SELECT set_config('lock_timeout', $1, true)";
+/// PostgreSQL treats these two levels alike.
+const IS_READ_COMMITTED: &str = "SELECT WHERE current_setting('transaction_isolation') IN ('read committed', 'read uncommitted')";
 const AUDIT: &str = include_str!("postgres/audit.sql");
 
 /// Number of retries of a command in the caller's transaction, each under a savepoint of its own.
@@ -79,6 +80,7 @@ impl PostgresLedger {
     /// Decides a batch whose rows are locked.
     fn decision(&self, view: View, batch: &Batch) -> Result<Decision, StoreError> {
         let is_replay = may_replay(batch, &view);
+        let has_read_counts = !view.histories.is_empty();
         let (outcomes, plan) = decide(view, batch);
         self.shortcut.learn(&plan);
         let writes = if !plan.is_empty() {
@@ -96,6 +98,7 @@ impl PostgresLedger {
             outcomes,
             writes,
             is_announced: !plan.changes.is_empty(),
+            needs_latest_commits: has_read_counts || !plan.uncounted.is_empty(),
         })
     }
 
@@ -182,6 +185,9 @@ impl PostgresLedger {
             .map(|_| reads.add(query_scalar::<String>(LOCK_TIMEOUT)));
         let (view, mut responses) = self.views.read(tx, reads, batch, true).await?;
         let mut decision = self.decision(view, batch)?;
+        if decision.needs_latest_commits {
+            decision.writes.add(require_read_committed());
+        }
         // The lock timeout of the batch would outlast the savepoint.
         if let Some(timeout) = timeout {
             let restore = query(SET_LOCK_TIMEOUT).bind(responses.one(timeout)?);
@@ -198,6 +204,19 @@ struct Decision {
     writes: Flight,
     /// Whether the change feed grows.
     is_announced: bool,
+    /// Whether it depends on data that can change without a new version of a stock row: a SKU's switch, or the time of its last count.
+    needs_latest_commits: bool,
+}
+
+/// Returns a statement that fails in a caller's transaction with a snapshot of its own. Most changes then get a conflict from their stock
+/// rows. But the start of counting and a payment for an uncounted SKU share no row, for example, so each would miss the other.
+fn require_read_committed() -> PgQuery {
+    let refusal = || {
+        let reason =
+            "this change of the stock needs a transaction with the isolation level READ COMMITTED";
+        StoreError::Config(reason.to_owned())
+    };
+    query(IS_READ_COMMITTED).expect_rows(1, refusal)
 }
 
 /// Collects one value of each row, as an array for `unnest`.
@@ -300,6 +319,7 @@ impl StockStore for PostgresLedger {
         skus: &[String],
     ) -> Result<(), StoreError> {
         let mut locks = Flight::new();
+        locks.add(require_read_committed());
         // A payment locks its rows before the switches, so the opposite order would deadlock.
         locks.add(read::lock_rows(skus, None));
         locks.add(query(write::LOCK_SWITCHES).bind(skus).bind(true));
@@ -431,8 +451,7 @@ impl StockStore for PostgresLedger {
     async fn audit(&self, limit: u32) -> Result<Vec<Finding>, StoreError> {
         let mut tx = self.postgres.begin_with_reads().await?;
         // The audit reads all rows, and the settings of the connection are meant for requests.
-        script(UNBOUNDED).execute(&mut tx).await?;
-        tx.remove_timeout();
+        tx.allow_long_work().await?;
         let rows: Vec<(String, String, String)> = query_as(AUDIT)
             .bind(i64::from(limit))
             .fetch_all(&mut tx)

@@ -50,7 +50,8 @@ impl Stock {
     /// not meant for the path of a sale.
     ///
     /// # Errors
-    /// [`StockError::Store`]. After a conflict, run the transaction again.
+    /// [`StockError::Store`]. After a conflict, run the transaction again. [`StoreError::Config`] if its isolation level is above
+    /// `READ COMMITTED`, because it would then miss the latest orders; roll it back.
     pub async fn start_counting(
         &self,
         skus: &[String],

@@ -23,8 +23,12 @@ pub(crate) async fn sqlite(strategy: Strategy) -> (Subject, SqliteFile) {
 
 /// An empty ledger on the shared PostgreSQL server, opened by two servers.
 pub(crate) async fn postgres(strategy: Strategy) -> (Subject, Database) {
-    let database = Postgres::shared().await.database("stock", migrate).await;
+    let database = migrated_postgres().await;
     (subject(database.url(), strategy).await, database)
+}
+
+pub(crate) async fn migrated_postgres() -> Database {
+    Postgres::shared().await.database("stock", migrate).await
 }
 
 /// The ledger at a URL, opened by two servers.
@@ -52,7 +56,7 @@ async fn open(url: &str, max_connections: u32) -> Store {
     Store::connect(config).await.unwrap()
 }
 
-async fn subject(url: &str, strategy: Strategy) -> Subject {
+pub(crate) async fn subject(url: &str, strategy: Strategy) -> Subject {
     let store = open(url, 4).await;
     let elsewhere = open(url, 4).await;
     store.ready().await.unwrap();

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use sqlx::{PgConnection, PgPool};
-use stanchion_stock::{Fulfill, Refusal, Stock, StockError, StoreError, Strategy};
-use stanchion_testkit::{Database, SqliteFile, assert_matches, eventually};
+use stanchion_stock::{Adjust, Count, Fulfill, Refusal, Stock, StockError, StoreError, Strategy};
+use stanchion_testkit::{Clock, Database, SqliteFile, assert_matches, eventually};
 
 use crate::databases::{self, receive, reserve};
 
@@ -98,6 +98,30 @@ async fn an_old_snapshot_gets_a_conflict_instead_of_units_that_are_gone() {
     add_order(&mut tx).await;
     tx.commit().await.unwrap();
     assert_eq!(orders_and_reserved(&pool, &stock).await, (2, 3));
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn an_old_snapshot_cannot_add_a_delivery_that_a_count_has_included() {
+    let (stock, pool, _database) = shop().await;
+    let delivery = Adjust {
+        occurred_at: Some(Clock::system().now()),
+        ..Adjust::new("A", 2)
+    };
+    let begin = pool.begin_with("BEGIN ISOLATION LEVEL REPEATABLE READ");
+    let mut tx = begin.await.unwrap();
+    add_order(&mut tx).await;
+    // It finds the same quantity, so it does not change the row.
+    let count = Count {
+        sku: "A".to_owned(),
+        on_hand: 3,
+        ..Count::default()
+    };
+    stock.count(&[count], None, None).await.unwrap();
+    let late = stock.adjust(delivery, Some(&mut tx)).await;
+    assert_matches!(late, Err(StockError::Store(StoreError::Config(_))));
+    tx.commit().await.unwrap();
+    assert_eq!(stock.row("A").await.unwrap().unwrap().on_hand, 3);
 }
 
 #[tokio::test]

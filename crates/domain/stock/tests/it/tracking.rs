@@ -5,14 +5,23 @@ use std::time::Duration;
 
 use stanchion_kernel::Uuid;
 use stanchion_stock::conformance::{Fault, Faulty, Gate, Subject, config, over};
-use stanchion_stock::{Adjust, Confirm, Fulfill, Stock, Strategy, Unfulfill};
+use stanchion_stock::{
+    Adjust, Confirm, Fulfill, Stock, StockError, StoreError, Strategy, Unfulfill,
+};
 use stanchion_store::Tx;
-use stanchion_testkit::{Database, eventually};
+use stanchion_testkit::{Database, UNUSUAL_DEFAULTS, assert_matches, eventually};
 use tokio::task::JoinHandle;
 
 use crate::databases::{self, receive, reserve};
 
 const TEST_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// Opens a ledger whose database has `REPEATABLE READ` as its default, at which a payment and the start of counting miss each other.
+async fn ledger(strategy: Strategy) -> (Subject, Database) {
+    let database = databases::migrated_postgres().await;
+    database.psql(UNUSUAL_DEFAULTS).await;
+    (databases::subject(database.url(), strategy).await, database)
+}
 
 /// Returns a cart with two units of an uncounted SKU, which has a stock row only if it is `STOCKED`.
 async fn uncounted_cart(stock: &Stock, sku: &str) -> Uuid {
@@ -62,7 +71,7 @@ async fn assert_counted(stock: &Stock, sku: &str) {
 #[ignore = "needs PostgreSQL"]
 async fn a_payment_during_the_start_of_counting_is_counted() {
     for strategy in Strategy::ALL {
-        let (subject, database) = databases::postgres(strategy).await;
+        let (subject, database) = ledger(strategy).await;
         // After 100 ms, the batch queue waits for a locked row outside the database, where this test cannot see it.
         let stocked = (strategy != Strategy::Batched).then_some("STOCKED");
         for sku in stocked.into_iter().chain(["ROWLESS"]) {
@@ -80,7 +89,7 @@ async fn a_payment_during_the_start_of_counting_is_counted() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_start_of_counting_waits_for_an_uncommitted_payment() {
-    let (subject, database) = databases::postgres(Strategy::Batched).await;
+    let (subject, database) = ledger(Strategy::Batched).await;
     for sku in ["STOCKED", "ROWLESS"] {
         let cart = uncounted_cart(&subject.stock, sku).await;
         let mut payment = subject.store.begin().await.unwrap();
@@ -102,7 +111,7 @@ async fn the_start_of_counting_waits_for_an_uncommitted_payment() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_shipment_that_is_taken_back_during_the_start_of_counting_is_counted() {
-    let (subject, database) = databases::postgres(Strategy::Pessimistic).await;
+    let (subject, database) = ledger(Strategy::Pessimistic).await;
     let stock = subject.other.clone();
     let order = uncounted_cart(&stock, "ROWLESS").await;
     stock
@@ -120,6 +129,33 @@ async fn a_shipment_that_is_taken_back_during_the_start_of_counting_is_counted()
     tx.commit().await.unwrap();
     correction.await.unwrap();
     assert_counted(&subject.stock, "ROWLESS").await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_callers_snapshot_can_neither_start_counting_nor_pay_for_an_uncounted_sku() {
+    let (subject, database) = ledger(Strategy::default()).await;
+    let stock = &subject.stock;
+    let cart = uncounted_cart(stock, "ROWLESS").await;
+    let pool = sqlx::PgPool::connect(database.url()).await.unwrap();
+
+    let mut tx = pool.begin().await.unwrap();
+    let started = stock.start_counting(&["ROWLESS".to_owned()], &mut tx).await;
+    assert_matches!(started, Err(StockError::Store(StoreError::Config(_))));
+    tx.rollback().await.unwrap();
+
+    let mut tx = pool.begin().await.unwrap();
+    let paid = stock.confirm(cart, Confirm::default(), Some(&mut tx)).await;
+    assert_matches!(paid, Err(StockError::Store(StoreError::Config(_))));
+    tx.commit().await.unwrap();
+    switch(&subject, "ROWLESS").await.commit().await.unwrap();
+    assert_eq!(stock.row("ROWLESS").await.unwrap().unwrap().confirmed, 0);
+
+    let cart = uncounted_cart(stock, "OTHER").await;
+    let begin = pool.begin_with("BEGIN ISOLATION LEVEL READ COMMITTED");
+    let mut tx = begin.await.unwrap();
+    let paid = stock.confirm(cart, Confirm::default(), Some(&mut tx)).await;
+    paid.unwrap();
 }
 
 #[tokio::test]

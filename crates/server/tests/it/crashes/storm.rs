@@ -11,7 +11,9 @@ use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 use stanchion_kernel::Entropy;
-use stanchion_testkit::{Fetch as _, assert_contains, eventually, id_of, small_or_large};
+use stanchion_testkit::{
+    Fetch as _, UNUSUAL_DEFAULTS, assert_contains, eventually, id_of, small_or_large,
+};
 
 use self::client::Client;
 use self::ledger::Ledger;
@@ -161,12 +163,15 @@ async fn the_ledger_of_the_clients_matches_after_a_storm_on_sqlite() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn the_ledger_of_the_clients_matches_after_a_storm_on_postgres() {
-    run(Site::on_postgres().await).await;
+    let site = Site::on_postgres().await;
+    site.postgres().psql(UNUSUAL_DEFAULTS).await;
+    run(site).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL and PgBouncer"]
 async fn slow_the_ledger_of_the_clients_matches_after_a_storm_through_a_pooler() {
     let site = Site::on_postgres().await;
+    site.postgres().psql(UNUSUAL_DEFAULTS).await;
     run(site.behind_a_pooler().await).await;
 }
