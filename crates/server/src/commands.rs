@@ -114,6 +114,13 @@ impl Session {
             let mut barrier = self.barrier.lock().unwrap_or_else(PoisonError::into_inner);
             std::mem::take(&mut *barrier)
         };
+        // A standby may lack the job that was to be canceled, for example.
+        if let Err(read_only) = barrier.check_refusal() {
+            return Err(match result {
+                Ok(_) => read_only.into(),
+                Err(error) => error.context(read_only),
+            });
+        }
         let Err(unconfirmed) = barrier.wait().await else {
             return result;
         };

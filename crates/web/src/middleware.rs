@@ -105,6 +105,8 @@ async fn within_deadline(
 
 /// Rate limits are checked before invalid credentials are rejected, so that guessing credentials is limited too.
 async fn for_caller(route: &Middleware, client: Client, request: Request, next: Next) -> Response {
+    let info = &route.route.info;
+    let barrier = replication::applies_to(info).then(|| route.shared.store.barrier());
     let (caller, mut refusal) = route.authenticate(request.headers(), client).await;
     // Credentials that cannot be verified reveal nothing, and their owner must learn of the outage instead of an anonymous quota.
     if let Some(outage) = refusal.take_if(|problem| problem.kind().status().is_server_error()) {
@@ -119,28 +121,26 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
         LimitResult::Denied(problem, quota) => (Some(problem), quota),
     };
     let identity = caller.identity.clone();
-    let info = &route.route.info;
     let preconditions = idempotency::check_supported(info, request.headers())
         .and_then(|()| views::check_supported(info, request.uri()))
         .and_then(|()| Preconditions::read(info, request.headers()));
     let mut response = match (refusal, preconditions) {
         (Some(problem), _) | (None, Err(problem)) => problem.into_response(),
         (None, Ok(preconditions)) => {
-            let barrier = info.is_durable.then(|| route.shared.store.barrier());
             let is_anonymous = identity == Identity::Anonymous;
             let response = under_load(route, client, caller, request, next).await;
             let response = preconditions.apply(response.into_response());
             if [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status()) {
                 Box::pin(route.refund_collective_limits(is_anonymous, cost)).await;
             }
-            match barrier {
-                Some(barrier) => replication::acknowledge(barrier, info.method, response).await,
-                None => response,
-            }
+            response
         }
     };
     let status = credentials_status.unwrap_or(response.status());
     route.count_if_refused(status, &identity, client);
+    if let Some(barrier) = barrier {
+        response = replication::acknowledge(barrier, info, response).await;
+    }
     quota.add(&mut response);
     response
 }

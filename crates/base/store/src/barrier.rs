@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::postgres::{PgQuery, ServerState, query};
+use crate::postgres::{PgQuery, Pool, ServerState, query};
 use crate::{Batcher, Postgres, Reserved, StoreError};
 
 const REPLICATE: &str = "SELECT stanchion_store.replicate_at_commit()";
@@ -26,7 +26,15 @@ const MAX_CALLERS: usize = 1_000;
 /// `synchronous_standby_names`, and on SQLite, it costs nothing. A change of that setting takes about a second to be noticed.
 #[derive(Debug, Default)]
 #[must_use = "a barrier does nothing unless it is waited for"]
-pub struct Barrier(Option<(Arc<Commits>, ServerState)>);
+pub struct Barrier(Option<Start>);
+
+/// The state of PostgreSQL when a barrier was taken.
+#[derive(Debug)]
+struct Start {
+    barriers: Barriers,
+    server: ServerState,
+    read_only_uses: u64,
+}
 
 type Commits = Batcher<(), Result<ServerState, StoreError>>;
 
@@ -36,10 +44,11 @@ impl Barrier {
     /// # Errors
     /// [`StoreError::CommitUnknown`] if the standby does not confirm in time, the wait is canceled, or the primary has changed.
     pub async fn wait(self) -> Result<(), StoreError> {
-        let Some((commits, before)) = self.0 else {
+        let Some(start) = self.0.filter(|start| start.server.has_synchronous_standby) else {
             return Ok(());
         };
-        let reason = match commits.call(vec![()]).await.as_deref() {
+        let before = start.server;
+        let reason = match start.barriers.commits.call(vec![()]).await.as_deref() {
             Some([Ok(after)]) if after.started_at_us == before.started_at_us => return Ok(()),
             // A commit on the new primary says nothing about what was read on the old one.
             Some([Ok(_)]) => "the server has restarted or failed over".to_owned(),
@@ -51,6 +60,23 @@ impl Barrier {
         )))
     }
 
+    /// Checks that what was read since the barrier was taken justifies refusing a write for good. A standby can lack the cart that a
+    /// customer has just paid for, for example. This needs no round trip.
+    ///
+    /// # Errors
+    /// [`StoreError::ReadOnly`] if the server was read-only, or this process has used a read-only one in the meantime.
+    pub fn check_refusal(&self) -> Result<(), StoreError> {
+        let Some(start) = &self.0 else {
+            return Ok(());
+        };
+        if start.server.is_read_only || start.barriers.pool.read_only_uses() != start.read_only_uses
+        {
+            let reason = "it may lack the latest changes; try again when there is a primary";
+            return Err(StoreError::ReadOnly(reason.to_owned()));
+        }
+        Ok(())
+    }
+
     /// Returns a statement that makes the commit of its transaction wait in the same way, even if that writes nothing. It does not notice a
     /// cancellation.
     pub fn at_commit() -> PgQuery {
@@ -59,9 +85,9 @@ impl Barrier {
 }
 
 /// The source of a database's barriers.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Barriers {
-    postgres: Postgres,
+    pool: Pool,
     commits: Arc<Commits>,
 }
 
@@ -75,18 +101,17 @@ impl Barriers {
             async move { vec![commit(&postgres).await; callers.len()] }
         });
         Self {
-            postgres: postgres.clone(),
+            pool: postgres.pool().clone(),
             commits: Arc::new(commits),
         }
     }
 
     pub(crate) fn take(&self) -> Barrier {
-        let server = self.postgres.pool().server_state();
-        Barrier(
-            server
-                .has_synchronous_standby
-                .then(|| (Arc::clone(&self.commits), server)),
-        )
+        Barrier(Some(Start {
+            barriers: self.clone(),
+            server: self.pool.server_state(),
+            read_only_uses: self.pool.read_only_uses(),
+        }))
     }
 }
 

@@ -46,7 +46,7 @@ const BACKGROUND: [&str; 5] = [
     // Mitigations.
     "stanchion_guard.",
     // Checks of connections.
-    "transaction_read_only",
+    "AS is_read_only",
 ];
 
 /// A server behind a proxy that counts its round trips to PostgreSQL.

@@ -7,8 +7,8 @@ use std::path::Path;
 use reqwest::Method;
 use serde_json::json;
 use stanchion_testkit::{
-    Fetch as _, Postgres, PostgresOptions, Process, TempDir, assert_contains, assert_lacks,
-    eventually, free_port, http_client, id_of,
+    Fetch as _, PgBouncer, Postgres, PostgresOptions, PostgresPair, Process, Proxy, TempDir,
+    assert_contains, assert_lacks, eventually, free_port, http_client, id_of,
 };
 
 use crate::permissions::with_permissions;
@@ -165,6 +165,90 @@ async fn a_server_and_a_worker_start_on_a_standby_and_take_up_their_work_after_i
     terminate(&worker).await;
     for log in [server.running.stderr(), worker.stderr()] {
         assert_lacks(&log, "will restart");
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
+async fn a_standby_that_lags_refuses_no_write_for_good() {
+    let site = Site::new();
+    let pair = PostgresPair::asynchronous().await;
+    let serve = || stanchion(site.path()).without_search().serving();
+    let first = Server::with_key(serve().migrating(pair.primary.url())).await;
+    first.product("TENT").await;
+    first.adjust("TENT", 1).await;
+    let address = Proxy::start(("127.0.0.1", pair.primary.port()));
+    let pooler = PgBouncer::in_front_of(address.addr().port(), 8).await;
+    let url = format!("postgres://postgres@127.0.0.1:{}/postgres", pooler.port());
+    let pooled = serve()
+        .on_database(url)
+        .env("STANCHION_DATABASE__POOLER", "transaction");
+    let pooled = Server::start(pooled).await.using(&first.key);
+
+    pair.isolate_standby().await;
+    let cart = json!({"lines": [{"sku": "TENT", "quantity": 1}]});
+    let cart = first.post("/v1/reservations", cart).await;
+    let cart = format!("/v1/reservations/{}", id_of(&cart));
+    first.product("LAMP").await;
+    let job = json!({"kind": "mail", "queue": "mail"});
+    let job = first.post("/v1/jobs", job).await;
+    let new_key = new_key(
+        serve().without_args().on_database(pair.primary.url()),
+        "stock:write",
+    )
+    .await;
+    first.stop().await;
+    let direct = Server::start(serve().on_database(pair.standby.url())).await;
+    let direct = direct.using(&first.key);
+    // This server has started on the primary, and keeps its connections to the pooler.
+    address.redirect(pair.standby.port());
+    let disconnect = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity \
+        WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()";
+    pair.primary.psql(disconnect).await;
+
+    for server in [&pooled, &direct] {
+        let lacks_cart = async || status(server.request(Method::GET, &cart)).await == 404;
+        eventually("the server reads the standby", DEADLINE, lacks_cart).await;
+        for (path, body) in [
+            (format!("{cart}/confirm"), json!({})),
+            (format!("{cart}/fulfill"), json!({})),
+            (format!("{cart}/release"), json!({})),
+            (format!("{cart}/expire"), json!({})),
+            ("/v1/stock/LAMP/adjustments".to_owned(), json!({"delta": 1})),
+            ("/v1/jobs/cancel".to_owned(), json!({"ids": [job["id"]]})),
+        ] {
+            for key in [&first.key, &new_key] {
+                let mut request = server.post_as(key, &path).json(&body);
+                if path.ends_with("fulfill") {
+                    request = request.header("idempotency-key", "parcel");
+                }
+                let (status, problem) = request.status_and_json().await;
+                assert_eq!(status, 503, "{path}: {problem}");
+            }
+        }
+        let counts = server.request(Method::POST, "/v1/stock-counts");
+        let counts = counts.header("content-type", "application/x-ndjson");
+        let report = counts
+            .body(r#"{"sku": "LAMP", "on_hand": 1}"#)
+            .fetch()
+            .await;
+        assert_contains(
+            &report.text().await.expect("a body"),
+            "the database is read-only",
+        );
+    }
+
+    let cancel = site.command(&["jobs", "cancel", id_of(&job)]);
+    let complaint = fail(cancel.on_database(pair.standby.url())).await;
+    assert_contains(&complaint, "the database is read-only");
+
+    // The promotion loses the cart, which is final.
+    pair.switch_over().await;
+    let confirm = format!("{cart}/confirm");
+    for server in [&pooled, &direct] {
+        let is_lost = async || server.call(Method::POST, &confirm, &json!({})).await.0 == 404;
+        eventually("the primary refuses the payment", DEADLINE, is_lost).await;
+        server.stop().await;
     }
 }
 

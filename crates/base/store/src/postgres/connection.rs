@@ -53,7 +53,11 @@ impl Connection {
             .first()
             .is_some_and(|first| first.kind == Kind::Begin);
         if begins && self.pool.is_pooled() {
-            responses.push(self.reach_server(requests).await?);
+            let begun = self.reach_server(requests).await?;
+            if begun.is_read_only {
+                self.pool.manager().count_read_only_use();
+            }
+            responses.push(begun);
             observe::pool_wait("postgres", clock.monotonic().saturating_sub(started));
             started = clock.monotonic();
         } else {

@@ -56,6 +56,8 @@ struct Inner {
     sampled: AtomicU64,
     /// Result of the last check.
     server: watch::Sender<ServerState>,
+    /// Number of times that a read-only server was used. During a failover, a pool can have connections to both kinds of servers.
+    read_only_uses: AtomicU64,
 }
 
 pub(super) struct Managed {
@@ -64,6 +66,8 @@ pub(super) struct Managed {
     host: Arc<Options>,
     opened_at: Duration,
     returned_at: Duration,
+    /// Result of this connection's last check.
+    is_read_only: bool,
 }
 
 /// A connection that returns to its pool when it is dropped, but never with a due response or an open transaction.
@@ -79,6 +83,7 @@ impl Manager {
             check_until: AtomicU64::new(0),
             sampled: AtomicU64::new(u64::MAX),
             server: watch::Sender::default(),
+            read_only_uses: AtomicU64::new(0),
         }))
     }
 
@@ -109,18 +114,38 @@ impl Manager {
         *self.0.server.borrow()
     }
 
+    /// Records the result of a check.
+    fn record(&self, server: ServerState) {
+        self.0.server.send_replace(server);
+        if server.is_read_only {
+            let until = self.0.clock.monotonic() + CHECK_PERIOD;
+            self.0.check_until.store(until.as_secs(), Ordering::Relaxed);
+        }
+    }
+
+    pub(super) fn count_read_only_use(&self) {
+        self.0.read_only_uses.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(super) fn read_only_uses(&self) -> u64 {
+        self.0.read_only_uses.load(Ordering::Relaxed)
+    }
+
     pub(super) fn clock(&self) -> &Clock {
         &self.0.clock
     }
 
-    async fn set_up(&self, wire: &mut Wire, host: &Options) -> Result<(), PgError> {
+    /// Returns whether the server is known to be read-only.
+    async fn set_up(&self, wire: &mut Wire, host: &Options) -> Result<bool, PgError> {
+        let mut is_read_only = false;
         // A pooler accepts connections without its server, so a statement could wait.
         if !self.0.is_pooled || self.0.needs_writable {
             let state = ServerState::read(wire).await?;
             if self.0.needs_writable && state.is_read_only {
                 return Err(PgError::lost("the server is read-only"));
             }
-            self.0.server.send_replace(state);
+            self.record(state);
+            is_read_only = state.is_read_only;
         }
         if !self.0.is_pooled {
             let _unsupported_on_windows = script(CHECK_CLIENT).execute(wire).await;
@@ -128,7 +153,7 @@ impl Manager {
             let reason = "the pooler no longer tracks prepared statements; restart this process";
             return Err(PgError::lost(reason));
         }
-        Ok(())
+        Ok(is_read_only)
     }
 
     /// Whether a returning connection is checked. One in each second is, because those of a busy pool are never idle.
@@ -150,7 +175,7 @@ impl managed::Manager for Manager {
             let host = Arc::clone(&self.0.host.borrow());
             match Wire::connect(&host, host.tls()?).await.map(Box::new) {
                 Ok(mut wire) => match self.set_up(&mut wire, &host).await {
-                    Ok(()) => {
+                    Ok(is_read_only) => {
                         let now = self.0.clock.monotonic();
                         return Ok(Managed {
                             wire,
@@ -158,6 +183,7 @@ impl managed::Manager for Manager {
                             host,
                             opened_at: now,
                             returned_at: now,
+                            is_read_only,
                         });
                     }
                     Err(error) => tracing::warn!(%error, "cannot use a new database connection"),
@@ -213,18 +239,17 @@ impl Managed {
         let Ok(Ok(server)) = tokio::time::timeout(PING, read).await else {
             return false;
         };
-        let shared = &self.manager.0;
-        shared.server.send_replace(server);
-        if server.is_read_only {
-            let until = self.now() + CHECK_PERIOD;
-            shared.check_until.store(until.as_secs(), Ordering::Relaxed);
-        }
+        self.manager.record(server);
+        self.is_read_only = server.is_read_only;
         !server.is_read_only || self.age() < READ_ONLY_LIFETIME
     }
 }
 
 impl From<Object<Manager>> for Lease {
     fn from(connection: Object<Manager>) -> Self {
+        if connection.is_read_only {
+            connection.manager.count_read_only_use();
+        }
         Self(Some(connection))
     }
 }

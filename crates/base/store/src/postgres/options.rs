@@ -60,13 +60,15 @@ impl Options {
     }
 }
 
-/// Returns the statements that begin a transaction. Behind a pooler, each transaction needs the settings again.
+/// Returns the statements that begin a transaction. Behind a pooler, each transaction needs the settings again, and can have a
+/// server that is read-only. `SHOW` takes no snapshot, so the isolation level can still be changed afterward.
 pub(super) fn begin(config: &StoreConfig) -> String {
     let mut sql = BEGIN.to_owned();
     if config.pooler {
         for (name, value) in settings(config) {
             sql.extend(["; SET LOCAL ", name, " = '", &value, "'"]);
         }
+        sql.push_str("; SHOW transaction_read_only");
     }
     sql
 }

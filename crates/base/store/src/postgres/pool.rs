@@ -114,13 +114,22 @@ impl Pool {
         self.shared.is_pooled
     }
 
+    pub(super) fn manager(&self) -> &Manager {
+        self.own().manager()
+    }
+
     pub(super) fn clock(&self) -> &Clock {
-        self.own().manager().clock()
+        self.manager().clock()
     }
 
     /// The server's state at the last check. Connections that are in use are checked every second.
     pub(crate) fn server_state(&self) -> ServerState {
-        self.own().manager().server_state()
+        self.manager().server_state()
+    }
+
+    /// A number that grows whenever any caller uses a read-only server.
+    pub(crate) fn read_only_uses(&self) -> u64 {
+        self.manager().read_only_uses()
     }
 
     /// The longest wait for a response. It exceeds the server's timeouts, so it applies only if the server is silent.

@@ -59,6 +59,8 @@ pub(super) struct Signature {
 pub(super) struct Response {
     pub(super) rows: Vec<PgRow>,
     pub(super) rows_affected: u64,
+    /// Whether a [`Kind::Begin`] behind a pooler has reached a read-only server.
+    pub(super) is_read_only: bool,
 }
 
 impl Request {

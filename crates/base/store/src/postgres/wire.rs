@@ -22,7 +22,7 @@ use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _};
 use tokio::sync::Mutex;
 use tokio_postgres::error::Severity;
 use tokio_postgres::types::Type;
-use tokio_postgres::{AsyncMessage, Client, Error, Statement};
+use tokio_postgres::{AsyncMessage, Client, Error, SimpleQueryMessage, Statement};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 use super::error::Cause;
@@ -382,6 +382,13 @@ async fn execute(
         (Kind::Prepared | Kind::Unprepared, None) => {
             let values = std::iter::zip(request.values(), request.signature.types.clone());
             client.query_typed_raw(&request.sql(), values).await?
+        }
+        (Kind::Begin, None) => {
+            let messages = client.simple_query(&request.sql()).await?;
+            response.is_read_only = messages.iter().any(
+                |message| matches!(message, SimpleQueryMessage::Row(row) if row.get(0) == Some("on")),
+            );
+            return Ok(Reply::Response(response));
         }
         _ => {
             client.batch_execute(&request.sql()).await?;

@@ -216,6 +216,7 @@ impl Images {
     ///
     /// Fails if the image has another original, which must never be published under it.
     async fn is_current(&self, image: Uuid, original: ContentHash) -> Result<bool, Failure> {
+        let barrier = self.store.barrier();
         let mut tx = self.store.begin().await?;
         let original = object_key(Key::Original(original))?;
         let is_referenced = Objects::refers(&mut tx, image, &original).await?;
@@ -223,7 +224,9 @@ impl Images {
         if is_referenced {
             return Ok(true);
         }
-        match self.catalog.product_of_image(image).await? {
+        let product = self.catalog.product_of_image(image).await?;
+        barrier.check_refusal()?;
+        match product {
             Some(_) => Err(Failure::permanent(ForeignOriginal)),
             None => Ok(false),
         }

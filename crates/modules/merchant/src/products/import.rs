@@ -105,12 +105,16 @@ impl Products {
         });
         Ok(Box::pin(async move {
             let report = import.await?;
-            // Unchanged rows may stem from another attempt, which the standby has not confirmed.
-            let replicated = barrier.unwrap_or_default().wait().await;
-            replicated.map_err(|error| ImportError {
+            let incomplete = |error| ImportError {
                 committed: report.summary,
-                cause: CatalogError::from(error).into(),
-            })?;
+                cause: CatalogError::Store(error).into(),
+            };
+            let barrier = barrier.unwrap_or_default();
+            if report.summary.failed > 0 {
+                barrier.check_refusal().map_err(incomplete)?;
+            }
+            // Unchanged rows may stem from another attempt, which the standby has not confirmed.
+            barrier.wait().await.map_err(incomplete)?;
             Ok(report)
         }))
     }

@@ -108,6 +108,7 @@ impl Products {
         author: Author,
     ) -> Result<TranslationReport, ShopError> {
         self.shop.check_writable()?;
+        let barrier = self.shop.host().store.barrier();
         let mut report = TranslationReport::default();
         let (kind, rows) = match upload {
             Upload::File(rows) => (ActionKind::Import, rows),
@@ -150,6 +151,9 @@ impl Products {
                 }
             }
             rest = later;
+        }
+        if report.rejected > 0 {
+            barrier.check_refusal()?;
         }
         Ok(report)
     }

@@ -228,6 +228,9 @@ impl Counting {
                 }
             }
             if counts.is_empty() {
+                if self.summary.failed > 0 {
+                    barrier.check_refusal()?;
+                }
                 return barrier.wait().await.map_err(Problem::from);
             }
             let results = self.sales.count(&counts).await?;

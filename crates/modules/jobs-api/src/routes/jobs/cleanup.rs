@@ -233,7 +233,12 @@ async fn step(
     input: SelectionInput,
 ) -> Result<Json<StepView>, Problem> {
     let dry_run = input.dry_run;
+    let barrier = api.host.store.barrier();
     let mut plan = input.plan(api, caller, &action).await?;
+    if !dry_run {
+        // The plan may have missed jobs, which the response would report as unknown.
+        barrier.check_refusal()?;
+    }
     if !dry_run && !plan.jobs.is_empty() {
         let changed = api.jobs.apply(&action, &plan.jobs, MAX_PAGE).await;
         let changed = changed.map_err(to_problem)?;
