@@ -31,7 +31,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         let is_optional = |file: &String| has_optional_code(file, &read);
         files.into_iter().filter(is_optional).collect()
     } else {
-        let sources = shell::git(&["ls-files", "-z", "crates/*.rs", "*.md"])?;
+        let sources = shell::git(&["ls-files", "-z", "crates/*.rs"])?;
         let sources: Vec<&str> = sources.split_terminator('\0').collect();
         let files = with_includers(files, &sources, &read);
         let metadata = Metadata::load()?;
@@ -61,8 +61,7 @@ fn changed_files(since: &str) -> anyhow::Result<BTreeSet<String>> {
     Ok(paths.split_terminator('\0').map(str::to_owned).collect())
 }
 
-/// Adds the files that name a changed test file. The server's tests include the sample images of `stanchion-media`, for example, and one
-/// of them checks that the tests in the OWASP checklist exist.
+/// Adds the sources that name a changed test file. The server's tests include the sample images of `stanchion-media`, for example.
 fn with_includers(
     mut files: BTreeSet<String>,
     sources: &[&str],

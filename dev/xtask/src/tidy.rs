@@ -1,5 +1,6 @@
 //! `cargo xtask tidy`: project rules that no lint can check. It prints one line for each violation.
 
+mod checklist;
 mod commands;
 mod features;
 mod layers;
@@ -42,6 +43,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("targets", targets::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
         ("links", links::check(&files)),
+        ("checklist", checklist::check(&files)),
     ];
     let mut output = std::io::stdout().lock();
     let mut count = 0;

@@ -285,19 +285,3 @@ async fn the_type_of_every_problem_is_the_url_of_its_explanation() {
     let unknown = world.visit("/problems/unknown").fetch().await;
     assert_eq!(unknown.status(), StatusCode::NOT_FOUND);
 }
-
-#[test]
-fn all_tests_in_the_security_chapter_exist() {
-    let root = in_repository(".");
-    let chapter = std::fs::read_to_string(root.join("contributing/owasp.md")).unwrap();
-    let named = chapter
-        .lines()
-        .filter_map(|line| line.strip_prefix("* `crates/")?.strip_suffix('`'));
-    let mut checked = 0;
-    for (file, test) in named.filter_map(|name| name.split_once("::")) {
-        let source = std::fs::read_to_string(root.join("crates").join(file)).unwrap();
-        assert_contains(&source, &format!("fn {test}("));
-        checked += 1;
-    }
-    assert!(checked > 40, "the list of tests is incomplete");
-}
