@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::path::Path;
+use std::process::Command;
 
 use anyhow::Context as _;
 
@@ -28,7 +29,10 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     // A deleted file is empty.
     let read = |path: &str| std::fs::read_to_string(root.join(path)).unwrap_or_default();
     let lines: Vec<String> = if options.optional {
-        let is_optional = |file: &String| has_optional_code(file, &read);
+        // The change may have removed a file's only `cfg`.
+        let read_old = |path: &str| read_at(&options.since, path);
+        let is_optional =
+            |file: &String| has_optional_code(file, &read) || has_optional_code(file, &read_old);
         files.into_iter().filter(is_optional).collect()
     } else {
         let sources = shell::git(&["ls-files", "-z", "crates/*.rs"])?;
@@ -48,6 +52,15 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         writeln!(std::io::stdout(), "{line}")?;
     }
     Ok(())
+}
+
+/// Returns a file as it was in a commit; empty if it did not exist.
+fn read_at(commit: &str, path: &str) -> String {
+    let mut git = Command::new("git");
+    git.args(["show", &format!("{commit}:{path}")]);
+    let output = git.current_dir(shell::root()).output();
+    let bytes = output.map(|output| output.stdout).unwrap_or_default();
+    String::from_utf8_lossy(&bytes).into_owned()
 }
 
 /// Lists the files in which the working tree differs from a commit. A renamed file is listed with both paths.
@@ -126,16 +139,16 @@ fn affected<'a>(
     Some(&rebuilt | &retested)
 }
 
-/// Returns whether a source file of the product has a `cfg` for an optional feature, or any file belongs to a module that is compiled only
-/// with one. The lock file and the manifests count too, because they have the versions and the features of the optional libraries.
+/// Returns whether a crate's source or test has a `cfg` for an optional feature, or belongs to a module that is compiled only with
+/// one. The lock file and the manifests count too, because they have the versions and the features of the optional libraries.
 fn has_optional_code(file: &str, read: &impl Fn(&str) -> String) -> bool {
     let names_a_feature = |code: &str| {
         let is_named = |feature| code.contains(&format!("feature = \"{feature}\""));
         OPTIONAL_FEATURES.iter().any(is_named)
     };
-    let is_product = file.starts_with("crates/") && file.contains("/src/");
+    let is_rust = file.starts_with("crates/") && file.ends_with(".rs");
     let is_manifest = file.ends_with("Cargo.toml") && !file.starts_with("dev/");
-    if file == "Cargo.lock" || is_manifest || (is_product && names_a_feature(&read(file))) {
+    if file == "Cargo.lock" || is_manifest || (is_rust && names_a_feature(&read(file))) {
         return true;
     }
     let mut module = file.trim_end_matches(".rs");
@@ -230,6 +243,7 @@ mod tests {
             "crates/a/src/lib.rs" => {
                 "#[cfg(feature = \"kafka\")]\npub mod kafka;\nmod model;".to_owned()
             }
+            "crates/a/tests/it.rs" => "#[cfg(feature = \"gossip\")]\nfn test() {}".to_owned(),
             "crates/a/src/suite.rs" => "#[cfg(feature = \"conformance\")]\nfn run() {}".to_owned(),
             _ => String::new(),
         };
@@ -239,6 +253,7 @@ mod tests {
             "crates/a/src/lib.rs",
             "crates/a/src/kafka.rs",
             "crates/a/src/kafka/receiver.rs",
+            "crates/a/tests/it.rs",
         ] {
             assert!(has_optional_code(file, &read), "{file}");
         }
