@@ -27,6 +27,16 @@ choose_build_directory() {
     echo "build directory: $directory, ${size_mb:-0} MB"
 }
 
+# Cargo compares only the times of files, so it could take the build of another checkout for that of this one.
+claim_build_directory() {
+    local owner=$CARGO_TARGET_DIR/checkout
+    if [ -f "$owner" ] && [ "$(cat "$owner")" != "$PWD" ]; then
+        git ls-files -z --cached --others --exclude-standard | xargs -0 touch -c
+    fi
+    mkdir -p "$CARGO_TARGET_DIR"
+    echo "$PWD" > "$owner"
+}
+
 choose_data() {
     if [ -n "${STANCHION_DATA:-}" ] || [ -d ../shared/data ]; then
         STANCHION_DATA=$(cd "${STANCHION_DATA:-../shared/data}" && pwd)
@@ -77,4 +87,5 @@ step() {
 }
 
 choose_build_directory
+claim_build_directory
 choose_data
