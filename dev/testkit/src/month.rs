@@ -63,6 +63,20 @@ pub trait Shop {
         on_hand: i64,
         counted_at: Timestamp,
     ) -> impl Future<Output = ()>;
+    /// Saves a product with a quantity that differs by `mistake` from the shop's, and returns the id of that action. A ledger without a
+    /// catalog has no saves.
+    fn save(
+        &self,
+        _sku: &str,
+        _location: &str,
+        _mistake: i64,
+    ) -> impl Future<Output = Option<String>> {
+        async { None }
+    }
+    /// Undoes a save; `false` if the shop keeps the quantity, because more units have left the location than it had.
+    fn undo(&self, _action: &str) -> impl Future<Output = bool> {
+        async { false }
+    }
     /// Reserves a cart; `None` if there are too few units.
     fn reserve(&self, sku: &str, quantity: i64) -> impl Future<Output = Option<Self::Id>>;
     /// Confirms a held or expired cart; `false` if there are too few units.

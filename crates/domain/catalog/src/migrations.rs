@@ -74,6 +74,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "deleted_images",
             sql: include_str!("../migrations/sqlite/0014_deleted_images.sql"),
         },
+        Migration {
+            version: 15,
+            name: "saved_quantities",
+            sql: include_str!("../migrations/sqlite/0015_saved_quantities.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -145,6 +150,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 14,
             name: "deleted_images",
             sql: include_str!("../migrations/postgres/0014_deleted_images.sql"),
+        },
+        Migration {
+            version: 15,
+            name: "saved_quantities",
+            sql: include_str!("../migrations/postgres/0015_saved_quantities.sql"),
         },
     ],
 };

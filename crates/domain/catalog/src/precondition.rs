@@ -38,6 +38,20 @@ impl Precondition {
         Err(CatalogError::Changed { version })
     }
 
+    /// Returns the newest version of a product that the caller knows.
+    pub(crate) fn read_version(&self, product: &Product) -> i64 {
+        match self {
+            Self::Any => product.revision.version,
+            Self::Read(revisions) => revisions
+                .iter()
+                .filter(|read| product.revision.includes(**read))
+                .map(|read| read.version)
+                .max()
+                .unwrap_or(0),
+            Self::Version(version) => *version,
+        }
+    }
+
     /// Checks that nothing at all has changed, as a deletion requires.
     ///
     /// # Errors

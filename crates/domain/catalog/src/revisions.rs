@@ -1,4 +1,5 @@
-//! Revisions that write no fields: the deletion of a product, and a change of its images or of the price that is paid.
+//! Revisions that write no fields: the deletion of a product, and a change of its images, of the price that is paid, or of
+//! a quantity that is saved with it.
 
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind, append};
@@ -9,7 +10,7 @@ use crate::history::ChangeKind;
 use crate::history::diff::Diff;
 use crate::row::read_revision;
 use crate::sql::{json, statement};
-use crate::{Catalog, CatalogError, IMAGE_TOPIC, Product, ProductState, Revision};
+use crate::{Catalog, CatalogError, IMAGE_TOPIC, Precondition, Product, ProductState, Revision};
 
 pub(crate) static TOUCH: Statement =
     statement("product_touch", include_str!("revisions/touch.sql"));
@@ -20,6 +21,10 @@ pub(crate) static LEAVE_CATEGORIES: Statement = statement(
 pub(crate) static DELETE_VARIANTS: Statement = statement(
     "product_delete",
     "DELETE FROM stanchion_catalog.variants WHERE product_id = $1",
+);
+static SAVE_QUANTITIES: Statement = statement(
+    "product_save_quantities",
+    include_str!("revisions/save_quantities.sql"),
 );
 static ORPHAN_IMAGES: Statement = statement(
     "image_orphan",
@@ -61,12 +66,34 @@ impl Catalog {
         Ok(append(tx, changes).await?)
     }
 
-    /// Gives a locked product its next revision, and appends its entry to the change feed.
-    pub(crate) async fn touch(
+    /// Notes that a save changes the quantities of these variants at these locations. `product` is locked, and has the save's new revision.
+    ///
+    /// A save sets 0 tents to 8, all of them ship, and its request is repeated. The stock is as expected again, so only the revision that
+    /// the caller has read can tell the repetition from a new delivery.
+    ///
+    /// # Errors
+    /// [`CatalogError::Changed`] if one of the quantities was saved after the caller's read. Roll back then.
+    pub async fn note_saved_quantities(
         &self,
         tx: &mut Tx,
         product: &Product,
-    ) -> Result<Revision, CatalogError> {
+        quantities: &[(Uuid, String)],
+        precondition: &Precondition,
+    ) -> Result<(), CatalogError> {
+        let query = SAVE_QUANTITIES
+            .query()
+            .bind(json(quantities))
+            .bind(product.revision.version)
+            .bind(precondition.read_version(product));
+        if query.run_in(tx, |_| Ok(())).await?.len() == quantities.len() {
+            return Ok(());
+        }
+        let version = product.revision.version - 1;
+        Err(CatalogError::Changed { version })
+    }
+
+    /// Gives a locked product its next revision, and appends its entry to the change feed.
+    pub async fn touch(&self, tx: &mut Tx, product: &Product) -> Result<Revision, CatalogError> {
         let revision = self.touch_all(tx, &[product.id]).await?.pop();
         revision.ok_or(CatalogError::NotFound)
     }

@@ -204,6 +204,10 @@ pub(crate) fn read_found_variant(row: &Row<'_>) -> Result<FoundVariant, StoreErr
     Ok(FoundVariant {
         variant,
         product,
+        revision: Revision {
+            version: row.get("product_version")?,
+            updated_at: row.time("product_updated_at")?,
+        },
         image: image.map(Image::with_url),
         is_unreadable: !reader.unreadable.is_empty(),
     })

@@ -62,7 +62,7 @@ pub struct ProductSummary {
     #[schema(nullable = false)]
     pub private_attributes: Option<Attributes>,
     /// Version: 1 for a new product. It rises with every change of the product, its variants or its images, and when a sale starts or
-    /// ends, but not with its stock.
+    /// ends. Of the changes of its stock, only a quantity that is saved with the product counts.
     pub version: i64,
     /// Time of creation.
     #[schema(value_type = String, format = DateTime)]

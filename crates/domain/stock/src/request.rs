@@ -147,6 +147,9 @@ pub struct Count {
     /// Whether to refuse the count if the location has ever had units of the SKU or was counted, so that an old file cannot undo sales.
     /// Units at a location that was deleted count too, because it may be the same one under a new code.
     pub only_first: bool,
+    /// Whether it counts only if it changes the quantity. A form or a file that repeats our number does not show that anyone has looked at
+    /// the shelf, so earlier movements that are reported later must still apply.
+    pub only_if_different: bool,
     /// A time after which the location must not have been counted, such as that of a sheet's export.
     pub unless_counted_since: Option<Timestamp>,
     /// Whether `on_hand` leaves out sold units, as the quantity in another shop's product file does. The units that are confirmed at the

@@ -20,6 +20,8 @@ on_both_databases! {
     the_tag_of_a_variant_is_valid_only_for_it
     saving_a_public_page_keeps_the_private_fields
     a_quantity_cannot_undo_a_sale
+    a_repeated_save_does_not_bring_back_shipped_units
+    a_saved_quantity_conflicts_only_with_the_same_quantity
     stock_and_private_fields_need_their_scopes
     only_one_of_several_clients_gets_a_slug
     a_variant_cannot_move_to_another_product
@@ -293,6 +295,55 @@ async fn a_quantity_cannot_undo_a_sale(shop: Shop) {
     count(1, 6).ok().await;
     let page = shop.get(DETAILS).await;
     assert_eq!(page["variants"][0]["locations"][0]["on_hand"], 1);
+}
+
+async fn a_repeated_save_does_not_bring_back_shipped_units(shop: Shop) {
+    let id = shop.create("s", json!({"sku": "S"})).await;
+    let product = format!("/v1/products/{}", id.as_str().unwrap());
+    let variant = variant_path(&shop.get(&product).await["variants"][0]["id"]);
+    let delivery = json!({"stock": {"on_hand": 2, "expected": 0}});
+    for path in [&product, &variant] {
+        let tag = read_tag(&shop, path).await;
+        patch_if_match(&shop, path, &tag, delivery.clone())
+            .ok()
+            .await;
+        let cart = reserve(&shop, "S").await;
+        let fulfill = shop.request(Method::POST, &format!("{cart}/fulfill"));
+        fulfill.header("idempotency-key", &cart).fetch().ok().await;
+        patch_if_match(&shop, path, &tag, delivery.clone())
+            .refused(412, "precondition-failed")
+            .await;
+        assert_eq!(shop.get("/v1/stock/S").await["on_hand"], 0);
+    }
+    let tag = read_tag(&shop, &variant).await;
+    patch_if_match(&shop, &variant, &tag, delivery).ok().await;
+}
+
+async fn a_saved_quantity_conflicts_only_with_the_same_quantity(shop: Shop) {
+    create_tee(&shop).await;
+    shop.put("/v1/locations/berlin", json!({"name": "Berlin"}))
+        .await;
+    let form = read_tag(&shop, TEE).await;
+    let edit = |variant: Value| patch_if_match(&shop, TEE, &form, json!({"variants": [variant]}));
+    let quantity = |sku: &str, location: &str, expected: i64, on_hand: i64| {
+        let stock = json!({"location": location, "expected": expected, "on_hand": on_hand});
+        edit(json!({"sku": sku, "stock": stock}))
+    };
+    shop.post("/v1/stock/S/adjustments", json!({"delta": -1}))
+        .await;
+    let saved = quantity("S", "default", 4, 8).ok().await;
+    assert_eq!(
+        shop.visit(TEE).read_json().await["version"],
+        saved["version"]
+    );
+    edit(json!({"sku": "S", "regular_price": 1})).ok().await;
+    quantity("S", "berlin", 0, 1).ok().await;
+    quantity("M", "default", 5, 6).ok().await;
+    quantity("S", "default", 8, 8).ok().await;
+    let before = shop.get(DETAILS).await;
+    let told = quantity("S", "default", 8, 9).refused(412, "precondition-failed");
+    assert_eq!(told.await["current_version"], before["version"]);
+    assert_eq!(shop.get(DETAILS).await, before);
 }
 
 async fn stock_and_private_fields_need_their_scopes(shop: Shop) {

@@ -60,6 +60,7 @@ async fn run_month(site: &Site, seed: u64) {
         panic!("{}\n{}", failure.what, failure.diary);
     }
     assert!(shop.steps.get() > crash_step(), "the month had no crash");
+    assert!(summary.happened.contains("mistaken saves and their undo"));
     sell_out_and_crash(&shop, &summary.for_sale).await;
     assert_contains(&site.succeed(&["audit"]).await, "the ledger is consistent");
 }
@@ -224,6 +225,35 @@ impl Shop for HttpShop<'_> {
             .header("content-type", "application/x-ndjson")
             .body(format!("{line}\n"));
         assert_contains(&request.read_text().await, r#""failed":0"#);
+    }
+
+    async fn save(&self, sku: &str, location: &str, mistake: i64) -> Option<String> {
+        let server = self.server();
+        let path = format!("/v1/products/product-{}", sku.to_lowercase());
+        let page = server.get(&format!("{path}?details=true")).await;
+        let levels = page["variants"][0]["locations"].as_array()?;
+        let level = levels.iter().find(|level| level["location"] == location);
+        let expected = level.map_or(Some(0), |level| level["on_hand"].as_i64())?;
+        let stock =
+            json!({"location": location, "expected": expected, "on_hand": expected + mistake});
+        server.patch(&path, json!({"stock": stock})).await;
+        Some(id_of(&server.get("/v1/actions").await["items"][0]).to_owned())
+    }
+
+    async fn undo(&self, action: &str) -> bool {
+        let server = self.server();
+        let undo = json!({"operation": {"type": "undo", "action_id": action, "stock": true}});
+        let (_, started) = server.call(Method::POST, "/v1/actions", &undo).await;
+        let path = format!("/v1/actions/{}", id_of(&started));
+        server
+            .until(&path, |action| action["progress"]["finished"] == true)
+            .await;
+        let skips = &server.get(&format!("{path}/skipped")).await["items"];
+        let keeps_quantity = skips[0]["field"] == "stock";
+        if keeps_quantity {
+            assert_contains(&skips.to_string(), "have left their location");
+        }
+        !keeps_quantity
     }
 
     async fn reserve(&self, sku: &str, quantity: i64) -> Option<String> {

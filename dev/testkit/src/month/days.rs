@@ -33,7 +33,7 @@ pub(super) async fn run<S: Shop>(shop: &S, seed: u64, days: usize) -> Summary {
         for product in &mut products {
             product.day = day;
             match random.below(4) {
-                0 => product.ship_without_booking(),
+                0 => product.ship_without_booking(product.any_location()),
                 1 => product.book_wrong_shipment().await,
                 _ => {}
             }
@@ -46,6 +46,7 @@ pub(super) async fn run<S: Shop>(shop: &S, seed: u64, days: usize) -> Summary {
                 .await;
         }
         products[day % PRODUCTS.len()].take_inventory().await;
+        products[(day + 1) % PRODUCTS.len()].mistype().await;
         shop.pass(NIGHT).await;
     }
     for product in &mut products {

@@ -118,8 +118,7 @@ impl<S: Shop> Product<'_, S> {
     }
 
     /// Sends a parcel without asking the shop, which may have allocated the unit to another order.
-    pub(super) fn ship_without_booking(&mut self) {
-        let location = self.any_location();
+    pub(super) fn ship_without_booking(&mut self, location: &'static str) {
         if self.shelves[location].units > 0
             && let Some(mut order) = take_any(self.random, &mut self.orders)
         {
@@ -139,6 +138,33 @@ impl<S: Shop> Product<'_, S> {
                 self.orders.push(order);
             }
         }
+    }
+
+    /// Saves the product with its unchanged quantity, which must hide no slip, and then with two wrong ones. A parcel leaves and another
+    /// shelf is counted before the mistakes are undone.
+    pub(super) async fn mistype(&mut self) {
+        let location = SELLABLE[self.day % 3 % 2];
+        let mut actions = Vec::new();
+        for mistake in [0, 90, -40] {
+            let Some(action) = self.shop.save(self.sku, location, mistake).await else {
+                return;
+            };
+            actions.extend((mistake != 0).then_some(action));
+        }
+        let earlier_slips = self.slips.len();
+        self.ship_without_booking(location);
+        for slip in self.slips.split_off(earlier_slips) {
+            self.book_slip(slip).await;
+        }
+        let count = self.count(DAMAGED);
+        self.send_count(count, "count").await;
+        for action in actions.iter().rev() {
+            if !self.shop.undo(action).await {
+                let count = self.count(location);
+                return self.send_count(count, "count instead of an undo").await;
+            }
+        }
+        self.note("mistaken saves and their undo");
     }
 
     async fn book_now_or_later(&mut self, fact: Fact<S::Id>, location: &'static str) {

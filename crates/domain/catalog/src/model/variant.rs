@@ -125,6 +125,8 @@ pub struct FoundVariant {
     pub variant: Variant,
     /// Its product.
     pub product: ProductLink,
+    /// The revision of its product.
+    pub revision: Revision,
     /// The first ready image that shows it, or else the first public one of its product; `None` also if images were not asked for.
     pub image: Option<Image>,
     /// Whether one of the fields has a placeholder, because its stored value cannot be read.

@@ -1,5 +1,5 @@
 -- Reads variants without the other variants of their products.
-SELECT {variant}, p.slug AS product_slug, p.status AS product_status,
+SELECT {variant}, p.slug AS product_slug, p.status AS product_status, p.version AS product_version, p.updated_at AS product_updated_at,
     p.name AS product_name, --? !locale
     -- The name in the first of the locales $7 that has one. All translations of a cart's products could take megabytes.
     coalesce(( --? locale
@@ -38,7 +38,9 @@ SELECT {variant}, p.slug AS product_slug, p.status AS product_status,
     ) AS image --? image
     CAST(NULL AS text) AS image --? !image
 FROM stanchion_catalog.variants AS v
-CROSS JOIN LATERAL (SELECT slug, name, status, translations FROM stanchion_catalog.products WHERE id = v.product_id OFFSET 0) AS p --? postgres
+CROSS JOIN LATERAL ( --? postgres
+    SELECT slug, name, status, translations, version, updated_at FROM stanchion_catalog.products WHERE id = v.product_id OFFSET 0 --? postgres
+) AS p --? postgres
 CROSS JOIN stanchion_catalog.products AS p ON p.id = v.product_id --? !postgres
 LEFT JOIN stanchion_catalog.markets AS m ON m.key = $6 --? market
 WHERE true

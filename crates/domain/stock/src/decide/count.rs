@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Timestamp, Uuid};
 
 use super::allocate::Owner;
 use super::levels::check_bounds;
@@ -52,7 +52,12 @@ impl Decider {
             None => confirmed,
         };
         let delta = counted + confirmed - on_hand;
-        self.record_count(sku, location, count.counted_at.unwrap_or(self.now));
+        let counted_at = if count.only_if_different && delta == 0 {
+            time_of_repetition(count).min(self.now)
+        } else {
+            count.counted_at.unwrap_or(self.now)
+        };
+        self.record_count(sku, location, counted_at);
         let mut entry = Entry::on_shelf(MovementKind::Counted, location, delta, reason);
         // More units have left than the count found, so a delivery may be unreported. The shortfall begins right after the count.
         if updated < 0 {
@@ -193,4 +198,13 @@ impl Decider {
             ..Reservation::held(id, vec![line], None, self.now, Duration::from_secs(1))
         }
     }
+}
+
+/// Returns the time to record for a quantity that only repeats ours. It is as early as possible, so that it hides no late report, but it
+/// still keeps the same sheet, or a file for first counts, from applying after the units have been sold.
+fn time_of_repetition(count: &Count) -> Timestamp {
+    let just_after = |export: Timestamp| export.saturating_add(Duration::from_micros(1));
+    count
+        .unless_counted_since
+        .map_or_else(Timestamp::default, just_after)
 }

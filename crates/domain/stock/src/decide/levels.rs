@@ -40,7 +40,9 @@ impl Decider {
             entry.occurred_at = adjust.occurred_at;
             self.record_stop(&adjust.sku, location, adjust.occurred_at);
         }
-        self.restock(&adjust.sku, entry)
+        let row = self.restock(&adjust.sku, entry);
+        self.forget_corrected_count(&adjust.sku, location, applied);
+        row
     }
 
     pub(super) fn transfer(&mut self, transfer: &Transfer) -> Result<Outcome, Refusal> {

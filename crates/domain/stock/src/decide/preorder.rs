@@ -80,6 +80,18 @@ impl Decider {
         }
     }
 
+    /// Takes a correction, and the wrong count that it undoes, out of the row's memory. They would otherwise pass for an arrival and a
+    /// departure, which could hide real ones. [`Self::lower_allotments`] adds the correction like any count.
+    pub(super) fn forget_corrected_count(&mut self, sku: &str, location: &str, delta: i64) {
+        if !self.is_unsellable(location)
+            && let Some(row) = self.rows.get_mut(sku).and_then(|slot| slot.now.as_mut())
+            && row.preorder
+        {
+            row.counted_arrivals -= delta.abs();
+            row.counted_departures -= delta.abs();
+        }
+    }
+
     fn counts_against_allotment(&self, movement: &Movement) -> bool {
         // A rename, or a shipment that is taken back, adds only units that have arrived before.
         (movement.on_hand_delta != 0 || movement.unapplied_delta != 0)

@@ -110,9 +110,16 @@ impl Products {
                 let stored = stored.ok_or_else(stale)?;
                 product = writes[0].applied_to(Some(product), stored.saved);
                 bundles = stored.bundles;
+            } else if !counts.changed.is_empty() {
+                product.revision = catalog.touch(&mut tx, &product).await?;
             }
             // Buyers of these SKUs wait from here until the commit.
             counts.apply(&self.shop, &mut tx).await?;
+            if !counts.changed.is_empty() {
+                catalog
+                    .note_saved_quantities(&mut tx, &product, &counts.changed, precondition)
+                    .await?;
+            }
             if let Some(writes) = &write {
                 self.start_tracking(&mut tx, &writes[0]).await?;
             }

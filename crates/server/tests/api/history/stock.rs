@@ -19,6 +19,12 @@ on_both_databases! {
     an_undone_count_no_longer_hides_late_reports
     a_count_time_returns_with_its_units
     an_undo_that_stops_at_zero_remembers_the_rest
+    an_unchanged_quantity_of_a_save_or_an_import_is_no_count
+    a_product_without_units_gets_a_delivery_from_before_its_creation
+    an_undo_ignores_a_report_that_is_dated_after_it
+    saves_are_undone_newest_first
+    an_undo_ignores_a_count_at_another_location
+    an_undone_save_hides_no_delivery_of_a_preorder
     an_undo_keeps_the_stock_that_it_cannot_be_sure_of
     a_restored_product_gets_its_stock_back_unless_another_has_had_it
     an_undo_restores_backorder_limits_but_opens_no_used_allotment
@@ -87,6 +93,29 @@ async fn adjust(shop: &Shop, sku: &str, body: Value) {
         .json(&body)
         .fetch()
         .ok()
+        .await;
+}
+
+/// Saves a quantity with its product, and returns the action.
+async fn save_quantity(shop: &Shop, sku: &str, expected: i64, on_hand: i64) -> Value {
+    let stock = json!({"on_hand": on_hand, "expected": expected, "location": "default"});
+    shop.patch(&format!("/v1/products/{sku}"), json!({"stock": stock}))
+        .await;
+    shop.last_action().await
+}
+
+/// Reports the parcel of an order, which has left at this time.
+async fn report_parcel(shop: &Shop, order: &str, left_at: Timestamp) {
+    let request = shop
+        .request(Method::POST, &format!("{order}/fulfill"))
+        .json(&json!({"occurred_at": left_at}));
+    request.header("idempotency-key", order).fetch().ok().await;
+}
+
+async fn add_berlin(shop: &Shop) {
+    let location = json!({"name": "Berlin"});
+    shop.send(Method::PUT, "/v1/locations/berlin", location)
+        .created()
         .await;
 }
 
@@ -250,12 +279,7 @@ async fn an_undone_count_no_longer_hides_late_reports(shop: Shop) {
     let import = import_stock(&shop, file).await;
     shop.run(with_stock(&import)).await;
 
-    let shipment = json!({"occurred_at": before_import});
-    let request = shop
-        .request(Method::POST, &format!("{order}/fulfill"))
-        .json(&shipment);
-    let request = request.header("idempotency-key", "late");
-    request.fetch().ok().await;
+    report_parcel(&shop, &order, before_import).await;
     assert_eq!(units_on_hand(&shop, "shipped").await, 7);
 
     send_count(
@@ -328,13 +352,135 @@ async fn an_undo_that_stops_at_zero_remembers_the_rest(shop: Shop) {
     assert_audited(&shop).await;
 }
 
+async fn an_unchanged_quantity_of_a_save_or_an_import_is_no_count(shop: Shop) {
+    let results = [
+        ("saved", 6),
+        ("sheet", 6),
+        ("products", 6),
+        ("inventory", 6),
+        ("changed", 11),
+        ("counted", 10),
+    ];
+    let mut orders = Vec::new();
+    for (sku, _) in results {
+        shop.create(sku, json!({"stock": {"on_hand": 10}})).await;
+        let order = reserve(&shop, sku, 4).await;
+        settle(&shop, &order, "confirm").await;
+        orders.push(order);
+    }
+    let left_at = stock_time(&shop).await;
+    save_quantity(&shop, "saved", 10, 10).await;
+    save_quantity(&shop, "changed", 10, 11).await;
+    send_count(&shop, json!({"sku": "counted", "on_hand": 10})).await;
+    for file in [
+        "sku,quantity\nsheet,10",
+        "Handle,Title,Variant SKU,Variant Price,Variant Inventory Tracker,Variant Inventory Qty\nproducts,Lamp,products,9,shopify,6",
+        "Handle,SKU,Location,On hand\ninventory,inventory,default,10",
+    ] {
+        import_stock(&shop, file).await;
+    }
+    for (order, (sku, on_hand)) in orders.iter().zip(results) {
+        report_parcel(&shop, order, left_at).await;
+        assert_eq!(units_on_hand(&shop, sku).await, on_hand, "{sku}");
+    }
+    assert_audited(&shop).await;
+}
+
+async fn a_product_without_units_gets_a_delivery_from_before_its_creation(shop: Shop) {
+    let delivery = json!({"delta": 50, "occurred_at": stock_time(&shop).await});
+    for (sku, on_hand) in [("empty", 0), ("stocked", 50)] {
+        shop.create(sku, json!({"stock": {"on_hand": on_hand}}))
+            .await;
+    }
+    shop.import("sku,name,price,quantity\nimported,Lamp,9,0")
+        .await;
+    for sku in ["empty", "stocked", "imported"] {
+        adjust(&shop, sku, delivery.clone()).await;
+        assert_eq!(units_on_hand(&shop, sku).await, 50, "{sku}");
+    }
+}
+
+async fn an_undo_ignores_a_report_that_is_dated_after_it(shop: Shop) {
+    shop.create("a", json!({"stock": {"on_hand": 10}})).await;
+    let mistake = save_quantity(&shop, "a", 10, 100).await;
+    let order = reserve(&shop, "a", 3).await;
+    report_parcel(&shop, &order, stock_time(&shop).await).await;
+    assert_eq!(shop.run(with_stock(&mistake)).await["skips"], json!([]));
+    assert_eq!(units_on_hand(&shop, "a").await, 7);
+    assert_audited(&shop).await;
+}
+
+async fn saves_are_undone_newest_first(shop: Shop) {
+    shop.create("a", json!({"stock": {"on_hand": 10}})).await;
+    let first = save_quantity(&shop, "a", 10, 100).await;
+    let second = save_quantity(&shop, "a", 100, 50).await;
+    let mut undos = Vec::new();
+    for (action, on_hand) in [(&first, 50), (&second, 100), (&first, 10)] {
+        undos.push(shop.run(with_stock(action)).await);
+        assert_eq!(units_on_hand(&shop, "a").await, on_hand);
+    }
+    // The second save's difference does not fit the quantity until the first one is back.
+    for (undo, on_hand) in [(1, 10), (2, 100), (1, 50)] {
+        shop.run(with_stock(&undos[undo])).await;
+        assert_eq!(units_on_hand(&shop, "a").await, on_hand);
+    }
+    assert_audited(&shop).await;
+}
+
+async fn an_undo_ignores_a_count_at_another_location(shop: Shop) {
+    add_berlin(&shop).await;
+    shop.create("a", json!({"stock": {"on_hand": 10}})).await;
+    let mistake = save_quantity(&shop, "a", 10, 100).await;
+    let seen = json!({"delta": 5, "location": "berlin", "occurred_at": stock_time(&shop).await});
+    let count = json!({"sku": "a", "location": "berlin", "on_hand": 5});
+    send_count(&shop, count).await;
+    assert_eq!(shop.run(with_stock(&mistake)).await["skips"], json!([]));
+    // That count is still in force.
+    adjust(&shop, "a", seen).await;
+    assert_eq!(units_on_hand(&shop, "a").await, 15);
+    assert_audited(&shop).await;
+}
+
+async fn an_undone_save_hides_no_delivery_of_a_preorder(shop: Shop) {
+    shop.create("a", json!({})).await;
+    let allotment = json!({"backorder_limit": 20, "preorder": true});
+    shop.patch("/v1/stock/a", allotment).await;
+    let mistake = save_quantity(&shop, "a", 0, 90).await;
+    shop.run(with_stock(&mistake)).await;
+
+    // Ten units arrive, and four of them break before the count. Both are reported after it.
+    let occurred_at = stock_time(&shop).await;
+    send_count(&shop, json!({"sku": "a", "on_hand": 6})).await;
+    for delta in [10, -4] {
+        let report = json!({"delta": delta, "occurred_at": occurred_at});
+        adjust(&shop, "a", report).await;
+    }
+    assert_eq!(shop.get("/v1/stock/a").await["backorder_limit"], 10);
+
+    let mistake = save_quantity(&shop, "a", 6, 90).await;
+    send_count(&shop, json!({"sku": "a", "on_hand": 6})).await;
+    let undo = shop.run(with_stock(&mistake)).await;
+    assert_eq!(
+        undo["skips"][0]["detail"],
+        "It has been counted since, and that count is kept. Its preorder allotment needs correcting too."
+    );
+}
+
 async fn an_undo_keeps_the_stock_that_it_cannot_be_sure_of(shop: Shop) {
-    let skus = ["backdated", "counted", "moved", "renamed", "stopped"];
+    let skus = [
+        "backdated",
+        "counted",
+        "elsewhere",
+        "moved",
+        "renamed",
+        "stopped",
+        "twice",
+    ];
     for sku in skus {
         shop.create(sku, json!({"stock": {"on_hand": 10}})).await;
     }
     let earlier = stock_time(&shop).await;
-    let file = "sku,quantity\nbackdated,4\ncounted,4\nmoved,20\nrenamed,4\nstopped,4";
+    let file = "sku,quantity\nbackdated,4\ncounted,4\nelsewhere,4\nmoved,20\nrenamed,4\nstopped,4\ntwice,4";
     let import = import_stock(&shop, file).await;
     adjust(
         &shop,
@@ -343,13 +489,12 @@ async fn an_undo_keeps_the_stock_that_it_cannot_be_sure_of(shop: Shop) {
     )
     .await;
     send_count(&shop, json!({"sku": "counted", "on_hand": 4})).await;
-    shop.send(
-        Method::PUT,
-        "/v1/locations/berlin",
-        json!({"name": "Berlin"}),
-    )
-    .created()
-    .await;
+    add_berlin(&shop).await;
+    let elsewhere = json!({"delta": 1, "location": "berlin", "occurred_at": earlier});
+    adjust(&shop, "elsewhere", elsewhere).await;
+    for on_hand in [9, 4] {
+        send_count(&shop, json!({"sku": "twice", "on_hand": on_hand})).await;
+    }
     let transfer = json!({"from": "default", "to": "berlin", "quantity": 15});
     shop.request(Method::POST, "/v1/stock/moved/transfers")
         .json(&transfer)
@@ -379,8 +524,8 @@ async fn a_restored_product_gets_its_stock_back_unless_another_has_had_it(shop: 
     let deletion = shop
         .run(json!({"operation": {"type": "delete"}, "product_ids": ids}))
         .await;
-    shop.create("counted", json!({"stock": {"on_hand": 0}}))
-        .await;
+    shop.create("counted", json!({})).await;
+    send_count(&shop, json!({"sku": "counted", "on_hand": 0})).await;
     shop.create("received", json!({})).await;
     adjust(&shop, "received", json!({"delta": 5})).await;
     ship(&shop, "received", 5).await;

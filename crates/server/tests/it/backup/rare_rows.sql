@@ -50,6 +50,7 @@ SELECT max(id), '{"operation":{"type":"delete"},"can_write_off":false}', 'finish
 FROM stanchion_catalog_actions;
 INSERT INTO stanchion_catalog_stock_changes (action_id, product_id, sku, version, name, diff, undone_by)
 VALUES (x'ffffffff000070008000000000000001', x'ffffffff000070008000000000000002', 'TENT', 1, 'Tent', '{}', x'ffffffff000070008000000000000003');
+INSERT INTO stanchion_catalog_saved_quantities (variant_id, location, version) SELECT min(id), 'zürich', 2 FROM stanchion_catalog_variants;
 INSERT INTO stanchion_catalog_deleted_images (id, image_id, image, is_restored)
 VALUES (x'ffffffff000070008000000000000004', x'ffffffff000070008000000000000005', '{}', 1);
 INSERT INTO stanchion_catalog_run_items (action_id, product_id, is_refused, skips)

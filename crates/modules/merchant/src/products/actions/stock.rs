@@ -2,7 +2,7 @@
 //!
 //! A wrong file has raised 10 tents to 100, and 3 have shipped since. Setting the stock back to 10 would sell those again, so the undo
 //! subtracts the file's 90 instead. That is right only while the file's difference is still a part of our number. Once someone has counted
-//! the shelf, or a report was judged by the wrong number, the SKU is skipped.
+//! that shelf, or a report was judged by the wrong number, the SKU is skipped.
 //!
 //! The file's count time is taken back with its units, so that late reports are judged by the count before it.
 //!
@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::slice;
 
 use serde_json::json;
-use stanchion_catalog::history::{Batch, FieldDiff, Planned, StockUndo};
+use stanchion_catalog::history::{Batch, FieldDiff, Planned, StockChange, StockUndo};
 use stanchion_kernel::Uuid;
 use stanchion_shop::ShopError;
 use stanchion_shop::stock_history::{
@@ -44,7 +44,7 @@ type Decision = Result<Reversal, &'static str>;
 
 /// The decisions for a batch, by product and SKU.
 #[derive(Default)]
-pub(super) struct Reversals(HashMap<(Uuid, String), Decision>);
+pub(super) struct Reversals(HashMap<(Uuid, String), Result<Reversal, String>>);
 
 impl Reversals {
     /// Updates the SKUs that have units to the state after the undo.
@@ -101,7 +101,8 @@ impl Products {
                 continue;
             };
             let store = &self.shop.host().store;
-            let later = LaterMovements::read(store, &change.sku, change.position.version).await?;
+            let (version, shelves) = (change.position.version, counted_locations(change));
+            let later = LaterMovements::read(store, &change.sku, version, &shelves).await?;
             let exists = |code: &str| locations.iter().any(|location| location.code == code);
             let decision = decide(undo, row, later).and_then(|reversal| {
                 if differences(&change.fields).keys().all(|code| exists(code)) {
@@ -111,6 +112,7 @@ impl Products {
                 }
             });
             let key = (change.product_id, change.sku.clone());
+            let decision = decision.map_err(|reason| explain_skip(reason, change, row));
             reversals.0.insert(key, decision);
         }
         Ok(reversals)
@@ -167,7 +169,8 @@ impl Products {
         let change = &undo.change;
         let sku = &change.sku;
         let before = stock.configure(Configure::nothing(sku), Some(tx)).await?;
-        let later = LaterMovements::read_in(tx, sku, change.position.version).await?;
+        let shelves = counted_locations(change);
+        let later = LaterMovements::read_in(tx, sku, change.position.version, &shelves).await?;
         let reversal = decide(undo, &before, later).map_err(|_| stale())?;
         catalog.mark_stock_undone(tx, undo).await?;
         let mut corrections: Vec<_> = differences(&change.fields).into_iter().collect();
@@ -215,8 +218,8 @@ fn decide(undo: &StockUndo, row: &StockRow, later: LaterMovements) -> Decision {
         return Err("Its units have left their location since. Count it instead.");
     }
     // An allotment that deliveries have used up must not open again.
-    let is_allotment = row.preorder || fields.iter().any(|diff| diff.field == PREORDER);
-    let keeps_limit = later.new_limits > 0 || (is_allotment && later.arrivals > 0);
+    let keeps_limit =
+        later.new_limits > 0 || (is_preorder(&undo.change, row) && later.arrivals > 0);
     let mut kept = Vec::new();
     for diff in fields
         .iter()
@@ -260,21 +263,43 @@ fn check_revertible(
     if change.fields.iter().any(|diff| diff.field == CONFIRMED) {
         return Err("The file has also changed its unshipped orders. Correct those, and count it.");
     }
-    if change.position.counted_at.is_none() {
+    let Some(counted_at) = change.position.counted_at else {
         return Ok(());
-    }
-    if later.late_reports > 0 {
+    };
+    if later.unapplied > 0 || later.occurred_at.is_some_and(|at| at <= counted_at) {
         return Err(
             "A later report was backdated, or took more than was on hand. Count it instead.",
         );
     }
-    if later.counts > 0 || later.counted_at > change.position.counted_at {
+    if later.is_recounted || later.counted_at > Some(counted_at) {
         return Err("It has been counted since, and that count is kept.");
     }
     if is_write_off && later.arrivals > 0 {
         return Err("It has received units since, which may be the same ones. Count it instead.");
     }
     Ok(())
+}
+
+/// A wrong quantity has also used up an allotment, which no count brings back.
+fn explain_skip(reason: &str, change: &StockChange, row: &StockRow) -> String {
+    if is_preorder(change, row) {
+        format!("{reason} Its preorder allotment needs correcting too.")
+    } else {
+        reason.to_owned()
+    }
+}
+
+fn is_preorder(change: &StockChange, row: &StockRow) -> bool {
+    row.preorder || change.fields.iter().any(|diff| diff.field == PREORDER)
+}
+
+/// Returns the locations whose quantity or count time an undo would change.
+fn counted_locations(change: &StockChange) -> Vec<&str> {
+    let timed = change.earlier_counts.keys().map(String::as_str);
+    differences(&change.fields)
+        .into_keys()
+        .chain(timed)
+        .collect()
 }
 
 /// Adds up the changes of the units on hand, by location.

@@ -434,6 +434,7 @@ impl<'a> InventoryImport<'a> {
             location: Some(code.to_owned()),
             on_hand: on_hand.max(0),
             only_first: !self.set_stock,
+            only_if_different: true,
             excludes_confirmed: is_available_only,
             unshipped: states_orders.then_some(unshipped),
             ..Count::default()
@@ -465,6 +466,7 @@ impl<'a> InventoryImport<'a> {
             location: Some(own_code),
             on_hand,
             only_first: !self.set_stock,
+            only_if_different: true,
             ..Count::default()
         }))
     }

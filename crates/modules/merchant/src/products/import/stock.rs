@@ -195,7 +195,7 @@ impl Target {
         let is_reached =
             |count: &Count| count.on_hand == rows.get(&count.sku).map_or(0, |row| row.on_hand);
         for count in &mut counts {
-            // A delivery may have led to the sheet's quantity already. Unless that is recorded as a count, the sheet could apply later.
+            // A delivery may have led to the sheet's quantity already. Unless that is recorded, the sheet could apply later.
             if count.unless_counted_since.is_some() && is_reached(count) {
                 count.expected = Some(count.on_hand);
             }
@@ -328,6 +328,7 @@ fn new_count(stock: &StatedStock) -> Option<Count> {
             on_hand: units.max(0),
             excludes_confirmed: true,
             unshipped: Some((-units).max(0)),
+            only_if_different: true,
             ..Count::default()
         },
         StatedQuantity::OnHand {
@@ -339,6 +340,7 @@ fn new_count(stock: &StatedStock) -> Option<Count> {
             on_hand: units.max(0),
             expected: exported,
             unless_counted_since: exported_at,
+            only_if_different: true,
             ..Count::default()
         },
     })

@@ -4,8 +4,10 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use serde::Deserialize;
-use stanchion_catalog::{CatalogError, FieldError, ProductEdit, ProductInput, normalize_sku};
-use stanchion_kernel::json;
+use stanchion_catalog::{
+    CatalogError, FieldError, ProductEdit, ProductInput, VariantInput, normalize_sku,
+};
+use stanchion_kernel::{Uuid, json};
 use stanchion_shop::{Shop, ShopError};
 use stanchion_stock::{Count, Counted, DEFAULT_LOCATION, Refusal, StockError};
 use stanchion_store::Tx;
@@ -16,6 +18,7 @@ use utoipa::ToSchema;
 #[serde(deny_unknown_fields)]
 pub(crate) struct VariantCount {
     /// Units on the shelf, including those in carts and in orders that have not shipped. Fewer than these cause a shortage.
+    /// An unchanged quantity does not rank as a count.
     #[schema(minimum = 0)]
     on_hand: i64,
     /// The units on hand that you last read; the default is 0, as for a new variant. The save is refused if they have changed since.
@@ -31,6 +34,8 @@ pub(in crate::products) struct Counts {
     counts: Vec<Count>,
     /// JSON Pointer of each count in the request.
     pointers: Vec<String>,
+    /// The stored variants whose quantity changes, each with the location.
+    pub(in crate::products) changed: Vec<(Uuid, String)>,
 }
 
 impl Counts {
@@ -40,8 +45,8 @@ impl Counts {
         input: &ProductInput,
     ) -> Result<Self, CatalogError> {
         let variants = input.variants.iter();
-        let skus: HashMap<&str, &String> = variants
-            .filter_map(|variant| Some((variant.pointer.as_deref()?, &variant.fields.sku)))
+        let variants: HashMap<&str, &VariantInput> = variants
+            .filter_map(|variant| Some((variant.pointer.as_deref()?, variant)))
             .collect();
         let mut all = Self::default();
         let mut errors = Vec::new();
@@ -62,12 +67,20 @@ impl Counts {
             if count.on_hand < 0 {
                 errors.push(FieldError::new("/on_hand", "must not be negative").within(&pointer));
             }
-            let sku = skus.get(variant).map(|sku| (*sku).clone());
+            let variant = variants.get(variant);
+            if let Some(id) = variant.and_then(|variant| variant.id)
+                && count.on_hand != count.expected
+            {
+                let location = count.location.as_deref().unwrap_or(DEFAULT_LOCATION);
+                all.changed.push((id, location.to_owned()));
+            }
+            let sku = variant.map(|variant| variant.fields.sku.clone());
             all.counts.push(Count {
                 sku: normalize_sku(sku.unwrap_or_default()),
                 location: count.location,
                 on_hand: count.on_hand,
                 expected: Some(count.expected),
+                only_if_different: true,
                 ..Count::default()
             });
             all.pointers.push(pointer);

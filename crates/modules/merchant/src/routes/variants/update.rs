@@ -152,5 +152,5 @@ fn respond(
     } else {
         shown.view()
     };
-    Ok(written(&merchant.shop, &view, Some(id), variant.edited)?.into_response())
+    Ok(written(&merchant.shop, &view, Some(id), product.revision)?.into_response())
 }

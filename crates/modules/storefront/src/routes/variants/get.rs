@@ -101,8 +101,7 @@ pub(crate) async fn get_variant(
         let product = catalog.product(found.product.id).await;
         product.map_err(to_problem)?;
     }
-    let edited = found.variant.edited;
     let body = json(&VariantItem::new(&found, &caller, details)).map_err(to_problem)?;
-    let tag = etag_of(&storefront.shop, Some(id), edited, body_hash(&body));
+    let tag = etag_of(&storefront.shop, Some(id), found.revision, body_hash(&body));
     Ok(request.respond(&storefront, tag, body))
 }

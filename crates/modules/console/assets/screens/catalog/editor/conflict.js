@@ -144,8 +144,27 @@ function differences(base, current, { after, entries }) {
       { label: "Variant", mine: "", theirs: "Added", isBoth: false },
       variantName(current, variant),
     );
-  return [...found.values()];
+  return found.size > 0 ? [...found.values()] : resaved(current, entries);
 }
+
+/** Lists the quantities that may have been saved and then sold, so that they look unchanged. Saving them again would sell the units twice.
+ * @param {Product} current @param {Request["entries"]} entries @returns {Difference[]} */
+const resaved = (current, entries) =>
+  entries.flatMap(({ row, patch: { stock } }) => {
+    const variant = current.variants.find(({ id }) => id === row.stored?.id);
+    if (!variant || !stock) return [];
+    const level = variant.locations?.find(
+      ({ location }) => location === stock.location,
+    );
+    if ((level?.on_hand ?? 0) !== stock.expected) return [];
+    return {
+      label: cellLabel(`quantity/${stock.location}`),
+      mine: String(stock.on_hand),
+      theirs: `${stock.expected} again, after another save`,
+      isBoth: true,
+      variants: [variantName(current, variant)],
+    };
+  });
 
 /** Warns of each text that the user has written or confirmed for an original that has changed since, because no list would show it later.
  * @param {Fields} base @param {Fields} current @param {Fields} patch */

@@ -158,6 +158,17 @@ exports.germanShirt = async (user) => {
     ...Array(5).fill(2500),
     9900,
   ]);
+
+  // The colleague has saved the same delivery, and it has left again.
+  await user.fill({ "Quantity of XL / Red": "8" });
+  await user.api("PATCH", "/v1/products/linen-shirt", {
+    variants: [{ sku: "XL", stock: { on_hand: 8 } }],
+  });
+  await user.api("POST", "/v1/stock/XL/adjustments", { delta: -8 });
+  await user.press("Save changes");
+  await user.row(/Quantity.*8.*0 again, after another save/).waitFor();
+  await user.saves(() => user.confirm("Save my changes"));
+  assert.equal((await user.api("GET", "/v1/stock/XL")).on_hand, 8);
 };
 exports.germanShirt.options = { locale: "de-DE" };
 
