@@ -159,6 +159,7 @@ macro_rules! conformance_cases {
             backorders::backorders_are_counted_up_to_their_limit,
             backorders::concurrent_backorders_on_two_servers_stay_within_the_limit,
             backorders::units_that_are_owed_are_not_sold_again_elsewhere,
+            backorders::a_cart_that_moves_leaves_enough_units_for_the_confirmed_backorders,
             backorders::backordered_units_are_given_up_first,
             backorders::a_lower_limit_keeps_orders_and_stops_carts,
             backorders::nightly_counts_of_zero_do_not_renew_the_backorder_limit,

@@ -1,7 +1,7 @@
 use futures_util::future::join_all;
 
 use super::locations::allocated;
-use super::{Subject, count, from, is_short, paid, parcel, refusal, reserve, reserve_from};
+use super::{Subject, count, from, is_short, move_to, paid, parcel, refusal, reserve, reserve_from};
 use crate::{Confirm, Count, Counted, Fulfill, Level, Refusal, State};
 
 pub(super) async fn backorders_are_counted_up_to_their_limit(subject: Subject) {
@@ -74,6 +74,34 @@ pub(super) async fn units_that_are_owed_are_not_sold_again_elsewhere(subject: Su
     );
     assert_eq!(allocated(&subject.ship(order).await), "A berlin 3");
     assert_eq!(subject.levels("A").await, "berlin 2/2");
+}
+
+pub(super) async fn a_cart_that_moves_leaves_enough_units_for_the_confirmed_backorders(
+    subject: Subject,
+) {
+    subject.open(&["berlin"]).await;
+    subject.allow_backorders("A", 9).await;
+    subject.bundle("KIT", &[("A", 1)]).await.expect("a bundle");
+    let first = subject.order(&[("A", 1)]).await;
+    let second = subject.order(&[("A", 1)]).await;
+    let cart = subject.hold(&[("A", 1), ("KIT", 1)]).await.id;
+    let pick_up = async |id| subject.stock.amend(id, move_to(&["berlin"]), None).await;
+
+    // Orders do not wait for each other.
+    subject.receive_at("A", "berlin", 1).await;
+    pick_up(second).await.expect("moved");
+    // Only one of these units is spare, and the lines of the cart cannot both have it.
+    subject.receive_at("A", "berlin", 2).await;
+    let Refusal::Insufficient { lines } = refusal(pick_up(cart).await) else {
+        panic!("the first order needs a unit");
+    };
+    assert_eq!((lines.len(), lines[0].available), (1, 0));
+    assert_eq!(subject.levels("A").await, "berlin 3/1");
+
+    // A backorder can ship from any location.
+    subject.receive("A", 1).await;
+    pick_up(cart).await.expect("moved");
+    assert_eq!(allocated(&subject.ship(first).await), "A default 1");
 }
 
 pub(super) async fn backordered_units_are_given_up_first(subject: Subject) {

@@ -98,6 +98,12 @@ impl Decider {
         each.sum()
     }
 
+    /// Returns the number of [unallocated](Self::unallocated) units of a SKU that the confirmed backorders do not need.
+    pub(super) fn spare(&self, sku: &str) -> i64 {
+        let owed = self.units(sku, BACKORDER).confirmed;
+        (self.unallocated(sku, &self.locations) - owed).max(0)
+    }
+
     /// Returns the number of units of a SKU at a location that no order has. They go to the first cart that is paid for.
     pub(super) fn unconfirmed(&self, sku: &str, location: &str) -> i64 {
         let units = self.units(sku, location);

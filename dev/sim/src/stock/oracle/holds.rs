@@ -24,6 +24,8 @@ pub(super) struct Cart<'a> {
     pub(super) uncounted: &'a BTreeSet<String>,
     /// Whether it is being paid for, so that it needs the units of all SKUs that are counted by now.
     pub(super) is_paid: bool,
+    /// Whether it was confirmed before.
+    pub(super) is_order: bool,
 }
 
 /// The contents of one unit of a line: each SKU with its quantity, and whether it is counted.

@@ -227,6 +227,7 @@ impl Model {
             rows: &self.rows_as_read(),
             uncounted: &self.uncounted,
             is_paid: false,
+            is_order: before.state == State::Confirmed,
         };
         let (checked, adopted) = match self.told.clone() {
             Some(Outcome::Reserved(told) | Outcome::Updated(told)) => {

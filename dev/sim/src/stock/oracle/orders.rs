@@ -78,14 +78,30 @@ pub(super) fn check_move(cart: &Cart<'_>, told: Told<'_>) -> Result<(), String> 
             .map(|(_, units)| units)
             .sum()
     };
+    let backordered = |lines, sku: &str| -> i64 {
+        parts_of(lines, sku).map(|part| part.backordered).sum()
+    };
+    let takes_from_orders = |sku: &str, units: i64| {
+        let row = row(cart.rows, sku);
+        let everywhere: Vec<_> = row.locations().map(|(code, _)| code).collect();
+        !cart.is_order
+            && !cart.may_backorder
+            && backordered(cart.old, sku) > 0
+            && units + row.backorders.confirmed > free(&row, &everywhere)
+    };
     let lines = match told {
         Ok(lines) => lines,
         Err(short) => {
             return require_reason(short, |sku| {
-                outside(cart.old, sku) > free(&row(cart.rows, sku), &cart.locations)
+                let units = outside(cart.old, sku);
+                units > free(&row(cart.rows, sku), &cart.locations) || takes_from_orders(sku, units)
             });
         }
     };
+    let mut parts = cart.old.iter().flat_map(HeldLine::parts);
+    if parts.any(|part| takes_from_orders(&part.sku, backordered(cart.old, &part.sku))) {
+        return Err("a cart has taken the units of a confirmed backorder".to_owned());
+    }
     check_same_shipments(cart, lines)?;
     let is_left = lines
         .iter()

@@ -32,7 +32,7 @@ pub(crate) struct ReservationPatch {
     #[schema(nullable = false, min_items = 1, max_items = 100)]
     lines: Option<Vec<Line>>,
     /// Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
-    /// `null`, it may use all locations, and no unit moves.
+    /// `null`, it may use all locations, and no unit moves. A cart's backorders get only units that no confirmed backorder needs.
     #[serde(default, deserialize_with = "not_null")]
     #[expect(
         clippy::option_option,
