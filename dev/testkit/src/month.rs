@@ -37,6 +37,8 @@ pub trait Shop {
     fn pass(&self, duration: Duration) -> impl Future<Output = ()>;
     /// Creates a product without units.
     fn add_product(&self, sku: &str, backorder_limit: i64) -> impl Future<Output = ()>;
+    /// Deletes a product, and restores it with its stock; `false` if it cannot be deleted.
+    fn delete_and_restore(&self, sku: &str) -> impl Future<Output = bool>;
     /// Takes preorders for the units that a supplier has promised.
     fn allow_preorders(&self, sku: &str, units: i64) -> impl Future<Output = ()>;
     /// Books a delivery or a write-off.

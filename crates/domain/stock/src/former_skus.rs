@@ -1,9 +1,14 @@
 //! The statements for [`FormerSku`]s, which both databases share.
+//!
+//! Deleting a tent ends the epoch of `TENT`, so that the next product with this SKU does not get its orders. If the tent is restored, it
+//! continues in the present epoch as if it had been renamed from `TENT` to `TENT`. The epochs in between stay with their own products.
 
+use stanchion_kernel::Uuid;
 use stanchion_store::query::{Query, Row};
-use stanchion_store::{Store, StoreError};
+use stanchion_store::{Store, StoreError, Tx};
 
 use crate::model::FormerSku;
+use crate::{Stock, StockRow};
 
 /// Finds the present names of a SKU.
 pub(crate) const PRESENT: &str =
@@ -20,6 +25,67 @@ pub(crate) const ADD: &str = "INSERT INTO stanchion_stock.former_skus (sku, epoc
 pub(crate) const REDIRECT: &str =
     "UPDATE stanchion_stock.former_skus SET present_sku = $1, present_epoch = $2
     WHERE present_sku = $3 AND present_epoch = $4";
+/// A variant still has a row here if release 0.3 has restored it.
+const NOTE_DELETED: &str = "INSERT INTO stanchion_stock.deleted_skus (variant_id, sku, epoch, last_version) VALUES ($1, $2, $3, $4)
+    ON CONFLICT (variant_id) DO UPDATE SET sku = excluded.sku, epoch = excluded.epoch, last_version = excluded.last_version";
+/// Removes the note on a variant, and returns it as a former name of the SKU $2.
+pub(crate) const TAKE_DELETED: &str = "DELETE FROM stanchion_stock.deleted_skus WHERE variant_id = $1
+    RETURNING sku, epoch, last_version, CAST($2 AS text) AS present_sku,
+        coalesce((SELECT s.epoch FROM stanchion_stock.stock AS s WHERE s.sku = $2), 0) AS present_epoch";
+
+impl Stock {
+    /// Notes which stock a deleted variant had, so that [`Stock::restore`] can find it. `before` is the result of the [`Stock::rename`]
+    /// that has written it off.
+    ///
+    /// # Errors
+    /// Errors of the database.
+    pub async fn note_deleted(
+        &self,
+        variant_id: Uuid,
+        before: &StockRow,
+        tx: &mut Tx,
+    ) -> Result<(), StoreError> {
+        // The write-off comes after this version. No unit has moved in it, so late reports must not take it for a loss.
+        let note = Query::new("stock_note_deleted", NOTE_DELETED)
+            .bind(variant_id)
+            .bind(before.sku.clone())
+            .bind(before.epoch)
+            .bind(before.version);
+        note.run_in(tx, |_| Ok(())).await?;
+        Ok(())
+    }
+
+    /// Gives a deleted variant its orders, sales and history back, but no units. Call it in the transaction that restores the variant with
+    /// this SKU. It does nothing if the deletion was not [noted](Stock::note_deleted).
+    ///
+    /// # Errors
+    /// Errors of the database.
+    pub async fn restore(
+        &self,
+        variant_id: Uuid,
+        sku: &str,
+        tx: &mut Tx,
+    ) -> Result<(), StoreError> {
+        let take = Query::new("stock_restore", TAKE_DELETED)
+            .bind(variant_id)
+            .bind(sku.to_owned());
+        let Some(name) = take.run_in(tx, former_sku).await?.pop() else {
+            return Ok(());
+        };
+        let add = Query::new("stock_restore", ADD)
+            .bind(name.sku.clone())
+            .bind(name.epoch)
+            .bind(name.last_version);
+        add.run_in(tx, |_| Ok(())).await?;
+        let redirect = Query::new("stock_restore", REDIRECT)
+            .bind(name.present_sku)
+            .bind(name.present_epoch)
+            .bind(name.sku)
+            .bind(name.epoch);
+        redirect.run_in(tx, |_| Ok(())).await?;
+        Ok(())
+    }
+}
 
 pub(crate) async fn of(store: &Store, sku: &str) -> Result<Vec<FormerSku>, StoreError> {
     let query = Query::new("stock_former_skus", FORMER).bind(sku.to_owned());

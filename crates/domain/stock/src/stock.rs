@@ -68,6 +68,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "untallied_orders",
             sql: include_str!("../migrations/sqlite/0006_untallied_orders.sql"),
         },
+        Migration {
+            version: 7,
+            name: "deleted_skus",
+            sql: include_str!("../migrations/sqlite/0007_deleted_skus.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -99,6 +104,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 6,
             name: "untallied_orders",
             sql: include_str!("../migrations/postgres/0006_untallied_orders.sql"),
+        },
+        Migration {
+            version: 7,
+            name: "deleted_skus",
+            sql: include_str!("../migrations/postgres/0007_deleted_skus.sql"),
         },
     ],
 };

@@ -14,6 +14,7 @@ mod problems;
 mod products;
 mod reports;
 mod reservations;
+mod restores;
 mod shelf_rules;
 mod shelves;
 mod shop;

@@ -61,6 +61,7 @@ async fn run_month(site: &Site, seed: u64) {
     }
     assert!(shop.steps.get() > crash_step(), "the month had no crash");
     assert!(summary.happened.contains("mistaken saves and their undo"));
+    assert!(summary.happened.contains("restored product"));
     sell_out_and_crash(&shop, &summary.for_sale).await;
     assert_contains(&site.succeed(&["audit"]).await, "the ledger is consistent");
 }
@@ -186,6 +187,32 @@ impl Shop for HttpShop<'_> {
         self.server()
             .patch(&format!("/v1/stock/{sku}"), settings)
             .await;
+    }
+
+    async fn delete_and_restore(&self, sku: &str) -> bool {
+        let server = self.server();
+        let found = server.get(&format!("/v1/products?sku={sku}")).await;
+        let path = format!("/v1/products/{}", id_of(&found["items"][0]));
+        let delete = server
+            .request(Method::DELETE, &path)
+            .header("if-match", "*");
+        let status = delete.status().await;
+        if status == 409 {
+            return false;
+        }
+        assert_eq!(status, 204);
+        let deletion = &server.get("/v1/actions").await["items"][0];
+        let undo =
+            json!({"operation": {"type": "undo", "action_id": deletion["id"], "stock": true}});
+        let path = format!(
+            "/v1/actions/{}",
+            id_of(&server.post("/v1/actions", undo).await)
+        );
+        let undo = server
+            .until(&path, |undo| undo["progress"]["finished"] == true)
+            .await;
+        assert_eq!(undo["progress"]["skipped"], 0, "{undo}");
+        true
     }
 
     async fn allow_preorders(&self, sku: &str, units: i64) {

@@ -120,6 +120,11 @@ impl Shop for SimulatedShop {
             .expect("a limit");
     }
 
+    /// The simulation has no catalog.
+    async fn delete_and_restore(&self, _sku: &str) -> bool {
+        false
+    }
+
     async fn allow_preorders(&self, sku: &str, units: i64) {
         let configure = Configure {
             sku: sku.to_owned(),

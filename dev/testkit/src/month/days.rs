@@ -39,6 +39,12 @@ pub(super) async fn run<S: Shop>(shop: &S, seed: u64, days: usize) -> Summary {
             }
             product.ship().await;
         }
+        // A count from before a deletion is superseded, so this is the product that was counted last night.
+        if let Some(yesterday) = day.checked_sub(1) {
+            products[yesterday % PRODUCTS.len()]
+                .delete_by_mistake()
+                .await;
+        }
         for _ in 0..EVENTS_PER_DAY {
             shop.pass(PAUSE).await;
             products[index(&random, PRODUCTS.len())]
@@ -82,6 +88,14 @@ impl<S: Shop> Product<'_, S> {
             106..116 => self.book_any_slip().await,
             116.. => self.check_without_count().await,
             _ => {}
+        }
+    }
+
+    /// Deletes the product and restores it. Then a customer returns a unit that they bought before.
+    async fn delete_by_mistake(&mut self) {
+        if self.shop.delete_and_restore(self.sku).await {
+            self.note("restored product");
+            self.take_return(WAREHOUSE).await;
         }
     }
 

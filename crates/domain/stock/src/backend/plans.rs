@@ -9,12 +9,13 @@ use crate::{
 };
 
 /// The statements that both databases share, each with the index that it has to use on PostgreSQL.
-pub(crate) const SHARED: [(&str, &str); 16] = [
+pub(crate) const SHARED: [(&str, &str); 17] = [
     (count_times::READ, "last_counts_pkey"),
     (former_skus::PRESENT, "former_skus_pkey"),
     (former_skus::FORMER, "former_skus_by_present"),
     (former_skus::ADD, "former_skus_by_present"),
     (former_skus::REDIRECT, "former_skus_by_present"),
+    (former_skus::TAKE_DELETED, "deleted_skus_pkey"),
     (later::LATER, "stock_movements_pkey"),
     (locations::IN_USE, "stock_pkey"),
     (reservation_movements::FIRST_SINCE, "stock_movements_pkey"),

@@ -1,7 +1,9 @@
 use futures_util::future::join_all;
 
 use super::locations::allocated;
-use super::{Subject, count, from, is_short, move_to, paid, parcel, refusal, reserve, reserve_from};
+use super::{
+    Subject, count, from, is_short, move_to, paid, parcel, refusal, reserve, reserve_from,
+};
 use crate::{Confirm, Count, Counted, Fulfill, Level, Refusal, State};
 
 pub(super) async fn backorders_are_counted_up_to_their_limit(subject: Subject) {

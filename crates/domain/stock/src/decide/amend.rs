@@ -6,7 +6,9 @@ use super::Decider;
 use super::allocate::Owner;
 use super::hold::SafetyStock;
 use super::update::{check_none_short, exceeding, short_line};
-use crate::model::{BACKORDER, HeldLine, Lines, MovementKind, Outcome, Refusal, Reservation, State};
+use crate::model::{
+    BACKORDER, HeldLine, Lines, MovementKind, Outcome, Refusal, Reservation, State,
+};
 
 impl Decider {
     pub(super) fn extend(&self, cart: &mut Reservation, ttl: Duration, longest: Duration) {

@@ -2,7 +2,7 @@ use std::cmp::Reverse;
 
 use super::{HeldLine, Reservation};
 
-/// A SKU that a product had before it was renamed.
+/// A SKU that a product had before it was renamed, or before it was deleted and [restored](crate::Stock::restore).
 ///
 /// An order for `TENT` can wait for weeks, and come back after months. Meanwhile the product may have become `TENT-2`, and a new one may
 /// have taken `TENT`. Rewriting all old orders would make a rename arbitrarily slow, so each is translated when it is read.

@@ -2,7 +2,10 @@
 SELECT * FROM (
     SELECT s.sku, s.version, s.on_hand - s.confirmed AS unsold, s.backorder_limit, s.safety_stock, t.since, t.days,
         coalesce(f.sku, s.sku) AS first_sku, coalesce(f.epoch, s.epoch) AS first_epoch,
-        CASE WHEN t.traced_sku = s.sku AND t.traced_version > s.epoch THEN t.traced_version ELSE s.epoch END AS known_version
+        CASE WHEN t.traced_sku = s.sku AND t.traced_version >= s.epoch THEN t.traced_version
+            -- The product was restored. The write-off that began this epoch has ended its time on sale.
+            WHEN t.traced_sku = s.sku THEN s.epoch - 1
+            ELSE s.epoch END AS known_version
     FROM stanchion_stock.stock AS s
     -- The limits make PostgreSQL look each row up, instead of reading both tables for every page.
     LEFT JOIN LATERAL (SELECT * FROM stanchion_stock.former_skus AS f --? postgres

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_catalog::history::{Planned, Run, SkipReason, SkippedChange, Step, Task};
-use stanchion_catalog::{CatalogError, Precondition, Write};
+use stanchion_catalog::{CatalogError, Precondition, VariantWrite, Write};
 use stanchion_guard::Switch;
 use stanchion_images::restore_images;
 use stanchion_kernel::Uuid;
@@ -265,6 +265,10 @@ impl Products {
                     let writes: Arc<[Write]> = Arc::from([Write::clone(write)]);
                     let stored = self.write_in(tx, &writes, write_off).await?;
                     bundles.extend(stored.ok_or_else(stale)?.bundles);
+                    for variant in restored_variants(write) {
+                        let stock = self.shop.stock();
+                        stock.restore(variant.id, &variant.fields.sku, tx).await?;
+                    }
                     self.revert_write_offs(tx, planned).await?;
                     self.start_tracking(tx, write).await?;
                 }
@@ -297,9 +301,19 @@ fn can_share(planned: &Planned) -> bool {
     match &planned.step {
         _ if reverts_stock_or_images(planned) => false,
         None => true,
-        Some(Step::Write { write, .. }) => !write.reaches_stock(),
+        Some(Step::Write { write, .. }) => {
+            !write.reaches_stock() && restored_variants(write).next().is_none()
+        }
         Some(Step::Delete(_) | Step::Category(_)) => false,
     }
+}
+
+/// Lists the variants that a step brings back. An action adds no others.
+fn restored_variants(write: &Write) -> impl Iterator<Item = &VariantWrite> {
+    write
+        .variants
+        .iter()
+        .filter(|variant| variant.before.is_none())
 }
 
 fn reverts_stock_or_images(planned: &Planned) -> bool {

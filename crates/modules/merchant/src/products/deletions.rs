@@ -83,8 +83,7 @@ impl Products {
         // A component cannot be deleted before its bundle.
         product.variants.sort_by_key(|variant| !is_bundle(variant));
         for variant in &product.variants {
-            let ended = self.shop.write_off(tx, product.id, &variant.fields.sku);
-            write_off.check(ended.await?)?;
+            write_off.check(self.shop.write_off(tx, variant).await?)?;
         }
         Ok(product.variants)
     }

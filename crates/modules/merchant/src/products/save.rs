@@ -221,11 +221,7 @@ impl Products {
             }
         }
         for variant in &write.removed {
-            write_off.check(
-                self.shop
-                    .write_off(tx, write.id, &variant.fields.sku)
-                    .await?,
-            )?;
+            write_off.check(self.shop.write_off(tx, variant).await?)?;
         }
         for variant in &write.variants {
             if let Some(from) = variant.former_sku() {

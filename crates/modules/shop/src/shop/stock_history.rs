@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
+use stanchion_catalog::Variant;
 use stanchion_catalog::history::{FieldDiff, LedgerPosition, StockChange};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_stock::{Configure, Count, CountTimes, Counted, RowChange, StockRow};
@@ -165,17 +166,14 @@ impl Shop {
         self.record(tx, &changes, |_| None).await
     }
 
-    /// Writes off the stock of a product's deleted variant, and returns its row as it was before.
+    /// Writes off the stock of a deleted variant, and returns its row as it was before.
     ///
     /// # Errors
     /// Those of [`Stock::rename`](stanchion_stock::Stock::rename).
-    pub async fn write_off(
-        &self,
-        tx: &mut Tx,
-        product_id: Uuid,
-        sku: &str,
-    ) -> Result<StockRow, ShopError> {
+    pub async fn write_off(&self, tx: &mut Tx, variant: &Variant) -> Result<StockRow, ShopError> {
+        let sku = &variant.fields.sku;
         let before = self.stock.rename(sku, None, tx).await?;
+        self.stock.note_deleted(variant.id, &before, tx).await?;
         // Most deleted variants have nothing to record, which saves reading their rows again.
         if StockValues::of(&before) == StockValues::of(&StockRow::default()) {
             return Ok(before);
@@ -190,7 +188,7 @@ impl Shop {
             before,
             after,
         };
-        let change = describe(product_id, &rows, Some(deleted_at));
+        let change = describe(variant.product_id, &rows, Some(deleted_at));
         self.catalog
             .record_stock(tx, change.into_iter().collect())
             .await?;

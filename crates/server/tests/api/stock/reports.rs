@@ -24,6 +24,7 @@ const SETTINGS: &str = "/v1/reports/settings";
 on_both_databases! {
     sold_is_confirmed_less_canceled_and_a_return_has_its_own_day
     bundles_and_untracked_variants_count_and_a_rename_keeps_the_sales
+    a_restored_variant_keeps_its_sales_and_was_not_on_sale_while_it_was_deleted
     servers_that_count_at_the_same_time_count_each_order_once
     the_totals_follow_the_time_zone_and_outlive_the_retention
     a_new_time_zone_keeps_the_rates_and_ends_although_carts_arrive
@@ -47,7 +48,7 @@ async fn catch_up(shop: &Shop) {
     totals.trace_times_on_sale().await.unwrap();
 }
 
-async fn read_report(shop: &Shop, path: &str) -> Value {
+pub(super) async fn read_report(shop: &Shop, path: &str) -> Value {
     catch_up(shop).await;
     shop.get(&format!("/v1/reports/{path}")).await
 }
@@ -199,6 +200,28 @@ async fn bundles_and_untracked_variants_count_and_a_rename_keeps_the_sales(world
     let reorder = read_report(&shop, "reorder").await;
     assert_eq!(each(&reorder["items"], "/sku"), json!(["LAMP-3"]));
     assert_eq!(reorder["items"][0]["sold"], 4 + 3 * 2);
+}
+
+async fn a_restored_variant_keeps_its_sales_and_was_not_on_sale_while_it_was_deleted(world: World) {
+    let shop = stock_shop(world).await;
+    shop.receive("LAMP", 30).await;
+    let order = shop.create_order("LAMP", 20).await;
+    shop.settle(&order, "fulfill").ok().await;
+    take_back(&shop, &order, "before", one_line("LAMP", 1)).await;
+    backdate(&shop, days(10)).await;
+    catch_up(&shop).await;
+    let deletion = shop.delete_for_undo("LAMP").await;
+    backdate(&shop, days(6)).await;
+    catch_up(&shop).await;
+
+    shop.restore(&deletion, true).await;
+    take_back(&shop, &order, "after", one_line("LAMP", 2)).await;
+    let best = read_report(&shop, "best-sellers").await["items"].take();
+    assert_eq!(each(&best, "/sold"), json!([20]));
+    assert_eq!(each(&best, "/returned"), json!([3]));
+    let reorder = read_report(&shop, "reorder").await["items"].take();
+    let days_on_sale = reorder[0]["days_on_sale"].as_f64();
+    assert_eq!(days_on_sale.map(f64::round), Some(4.0));
 }
 
 async fn servers_that_count_at_the_same_time_count_each_order_once(world: World) {

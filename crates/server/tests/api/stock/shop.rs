@@ -63,6 +63,20 @@ impl Shop {
         self.overwrite(Method::DELETE, &path).fetch().await
     }
 
+    /// Deletes the product with this SKU, and returns the action.
+    pub(super) async fn delete_for_undo(&self, sku: &str) -> Value {
+        assert_eq!(self.delete_product(sku).await.status(), 204);
+        self.last_action().await
+    }
+
+    /// Undoes a deletion, with or without its stock, and returns the undo.
+    pub(super) async fn restore(&self, deletion: &Value, stock: bool) -> Value {
+        let operation = json!({"type": "undo", "action_id": deletion["id"], "stock": stock});
+        let undo = self.run(json!({"operation": operation})).await;
+        assert_eq!(undo["skips"], json!([]));
+        undo
+    }
+
     /// Checks all routes that show the availability of a product, whose slug is its SKU in lowercase. The cache and the search index
     /// follow the stock through the change feed.
     pub(super) async fn assert_availability(&self, sku: &str, level: &str) {

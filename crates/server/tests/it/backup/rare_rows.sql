@@ -55,6 +55,7 @@ INSERT INTO stanchion_catalog_deleted_images (id, image_id, image, is_restored)
 VALUES (x'ffffffff000070008000000000000004', x'ffffffff000070008000000000000005', '{}', 1);
 INSERT INTO stanchion_catalog_run_items (action_id, product_id, is_refused, skips)
 SELECT action_id, randomblob(16), 1, '[{"name":"Mütze","reason":"refused","detail":"It cannot be changed."}]' FROM stanchion_catalog_runs;
+INSERT INTO stanchion_stock_deleted_skus (variant_id, sku, epoch, last_version) VALUES (x'ffffffff000070008000000000000006', 'GONE', 2, 5);
 INSERT INTO stanchion_stock_sales_settings (id, time_zone) VALUES (1, 'Europe/Berlin');
 -- The high version keeps the servers from changing these rows when they start.
 INSERT OR REPLACE INTO stanchion_stock_times_on_sale

@@ -78,9 +78,8 @@ pub(super) fn check_move(cart: &Cart<'_>, told: Told<'_>) -> Result<(), String> 
             .map(|(_, units)| units)
             .sum()
     };
-    let backordered = |lines, sku: &str| -> i64 {
-        parts_of(lines, sku).map(|part| part.backordered).sum()
-    };
+    let backordered =
+        |lines, sku: &str| -> i64 { parts_of(lines, sku).map(|part| part.backordered).sum() };
     let takes_from_orders = |sku: &str, units: i64| {
         let row = row(cart.rows, sku);
         let everywhere: Vec<_> = row.locations().map(|(code, _)| code).collect();

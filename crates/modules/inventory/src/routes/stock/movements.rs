@@ -20,7 +20,7 @@ pub(crate) struct MovementPage {
     /// Totals by location of the older movements that `stock.retention_days` has removed; only on the last page.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     opening_balances: Vec<OpeningBalance>,
-    /// The SKUs that the variant had before it was renamed, the latest first; only on the last page.
+    /// The SKUs that the variant had before it was renamed or restored, the latest first; only on the last page.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     former_skus: Vec<FormerSku>,
     /// Value of `cursor` for the next page; `null` on the last page.
