@@ -59,6 +59,6 @@ pub use size::small_or_large;
 pub use sqlite::SqliteFile;
 pub use stanchion_kernel::{Clock, ManualClock};
 pub use tempfile::TempDir;
-pub use time_zone::time_zone_at_noon;
+pub use time_zone::{time_zone_at, time_zone_at_noon};
 pub use timeouts::GENEROUS_TIMEOUTS;
 pub use waiting::{eventually, hold, patiently, within};

@@ -73,6 +73,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "deleted_skus",
             sql: include_str!("../migrations/sqlite/0007_deleted_skus.sql"),
         },
+        Migration {
+            version: 8,
+            name: "returns",
+            sql: include_str!("../migrations/sqlite/0008_returns.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -109,6 +114,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 7,
             name: "deleted_skus",
             sql: include_str!("../migrations/postgres/0007_deleted_skus.sql"),
+        },
+        Migration {
+            version: 8,
+            name: "returns",
+            sql: include_str!("../migrations/postgres/0008_returns.sql"),
         },
     ],
 };

@@ -30,10 +30,10 @@ const SHOP_SALES: &str = "SELECT day, sold, returned FROM stanchion_stock.daily_
     WHERE sku = '' AND epoch = 0 AND day BETWEEN $1 AND $2";
 const PRODUCT_SALES: &str = statement!("skus", "daily");
 const BEST_SELLERS: &str = statement!("skus", "best_sellers", "page");
-const UNSOLD: &str = statement!("skus", "unsold", "page");
+const UNSOLD: &str = statement!("skus", "parts", "unsold", "page");
 const STOCK_VALUE: &str = statement!("skus", "values", "stock_value", "page");
 const STOCK_TOTALS: &str = statement!("skus", "values", "stock_totals");
-const REORDER: &str = statement!("reorder", "page");
+const REORDER: &str = statement!("demand", "parts", "missed", "reorder", "page");
 
 /// Time for which a report waits for its turn.
 const MAX_WAIT: Duration = Duration::from_secs(10);
@@ -258,9 +258,14 @@ mod tests {
         }
         for sql in [SHOP_SALES, PRODUCT_SALES, BEST_SELLERS, UNSOLD, REORDER] {
             let plan = file.plan(for_sqlite(sql));
+            // These two are intermediate results, for which an automatic index is SQLite's hash join.
+            let builds_index_of_table = plan.lines().any(|step| {
+                step.contains("AUTOMATIC")
+                    && !step.starts_with("SEARCH components ")
+                    && !step.starts_with("SEARCH missed ")
+            });
             assert!(
-                plan.contains("USING PRIMARY KEY (sku=? AND epoch=?")
-                    && !plan.contains("AUTOMATIC"),
+                plan.contains("USING PRIMARY KEY (sku=? AND epoch=?") && !builds_index_of_table,
                 "{plan}"
             );
         }

@@ -4,7 +4,7 @@
 //! divides by the time on sale, which the ledger knows. Reading the ledger for each report would be too slow, so we keep the result of the
 //! last [`RATE_DAYS`] days on sale, however long ago they were. A best seller that has been sold out for months then still has its rate.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use serde_json::json;
 use stanchion_store::query::{Query, Row};
@@ -26,6 +26,7 @@ const PAGE: u16 = 500;
 
 const LAST_OF_PAGE: &str = "SELECT max(sku) AS sku
     FROM (SELECT sku FROM stanchion_stock.stock WHERE sku > $1 ORDER BY sku LIMIT $2) AS page";
+const SMALLEST_SALES: &str = include_str!("smallest_sales.sql");
 const CHANGED: &str = include_str!("changed_stock.sql");
 pub(super) const MOVEMENTS: &str = include_str!("movements.sql");
 const SAVE: &str = include_str!("save_times.sql");
@@ -87,14 +88,16 @@ struct Supply {
     backorder_limit: i64,
     /// The present one, because the ledger does not record it.
     safety_stock: i64,
+    /// The fewest units that a customer buys. The last wheel is of no use if wheels sell only in a kit that needs two.
+    smallest_sale: i64,
 }
 
 impl Supply {
     fn is_on_sale(self) -> bool {
         if self.backorder_limit > 0 {
-            self.unsold + self.backorder_limit > 0
+            self.unsold + self.backorder_limit >= self.smallest_sale
         } else {
-            self.unsold > self.safety_stock
+            self.unsold - self.safety_stock >= self.smallest_sale
         }
     }
 }
@@ -119,6 +122,10 @@ struct Movement {
 }
 
 pub(super) async fn trace(store: &Store, progress: &SalesProgress) -> Result<(), StoreError> {
+    let smallest_sales = Query::new("sales_smallest", SMALLEST_SALES)
+        .read(store, |row| Ok((row.lossy_text("sku")?, row.get("units")?)))
+        .await?;
+    let smallest_sales: HashMap<String, i64> = smallest_sales.into_iter().collect();
     let mut after = String::new();
     loop {
         let last = Query::new("sales_stock_page", LAST_OF_PAGE)
@@ -129,11 +136,16 @@ pub(super) async fn trace(store: &Store, progress: &SalesProgress) -> Result<(),
         let Some(last) = last.into_iter().flatten().next() else {
             return Ok(());
         };
-        let page = Query::new("sales_changed_stock", CHANGED)
+        let mut page = Query::new("sales_changed_stock", CHANGED)
             .bind(after)
             .bind(last.clone())
             .read(store, changed)
             .await?;
+        for row in &mut page {
+            if let Some(units) = smallest_sales.get(&row.sku) {
+                row.supply.smallest_sale = *units;
+            }
+        }
         if !page.is_empty() {
             update(store, page, progress).await?;
         }
@@ -225,6 +237,7 @@ fn changed(row: &Row<'_>) -> Result<Changed, StoreError> {
             unsold: row.get("unsold")?,
             backorder_limit: row.get("backorder_limit")?,
             safety_stock: row.get("safety_stock")?,
+            smallest_sale: 1,
         },
         time: TimeOnSale {
             days: days

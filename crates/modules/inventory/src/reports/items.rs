@@ -235,10 +235,14 @@ pub(crate) struct Reorder {
     quantity: i64,
     /// `available` divided by `daily_rate`; 0 if nothing is available.
     days_left: f64,
-    /// `sold` divided by `days_on_sale`.
+    /// `sold` minus `restocked` plus `missed_in_bundles`, divided by `days_on_sale`; never below 0.
     daily_rate: f64,
     /// Units that were sold in `days_on_sale`, alone or in bundles, while the stock was tracked.
     sold: i64,
+    /// Units that were returned to a sellable location in the same period, alone or in bundles.
+    restocked: i64,
+    /// An estimate of the further units that bundles would have used up, if their other components had not been sold out.
+    missed_in_bundles: f64,
     /// The time in which the variant was not sold out, at least 1. It covers about the last 28 such days, however long ago they were.
     days_on_sale: f64,
     /// Units that are on hand and not promised; negative with backorders.
@@ -247,31 +251,32 @@ pub(crate) struct Reorder {
     safety_stock: i64,
     /// The backorder limit of a preorder, which stands for units that are already on their way; otherwise 0.
     preorder_allotment: i64,
+    /// Units at locations that are not sellable. They may be damaged, so `quantity` does not subtract them.
+    unsellable: i64,
 }
 
 impl Item for Reorder {
-    #[expect(clippy::cast_precision_loss, reason = "units are far below 2^53")]
     fn read(row: &Row<'_>) -> Result<Self, StoreError> {
-        let sold: i64 = row.get("sold")?;
-        let available: i64 = row.get("available")?;
-        let days_on_sale: f64 = row.get("days_on_sale")?;
-        let daily_rate = sold as f64 / days_on_sale;
         Ok(Self {
             variant: ReportedVariant::read(row)?,
             quantity: row.get("quantity")?,
-            days_left: available.max(0) as f64 / daily_rate,
-            daily_rate,
-            sold,
-            days_on_sale,
-            available,
+            days_left: row.get("days_left")?,
+            daily_rate: row.get("daily_rate")?,
+            sold: row.get("sold")?,
+            restocked: row.get("restocked")?,
+            missed_in_bundles: row.get("missed_in_bundles")?,
+            days_on_sale: row.get("days_on_sale")?,
+            available: row.get("available")?,
             safety_stock: row.get("safety_stock")?,
             preorder_allotment: row.get("preorder_allotment")?,
+            unsellable: row.get("unsellable")?,
         })
     }
 }
 
 impl CsvRow for Reorder {
-    const HEADER: &str = "sku,name,variant,quantity,days_left,daily_rate,sold,days_on_sale,available,safety_stock,preorder_allotment";
+    const HEADER: &str = "sku,name,variant,quantity,days_left,daily_rate,sold,days_on_sale,available,safety_stock,preorder_allotment,\
+        unsellable,restocked,missed_in_bundles";
 
     fn cells(self, _: &str) -> Vec<String> {
         self.variant.cells_with([
@@ -283,6 +288,9 @@ impl CsvRow for Reorder {
             self.available.to_string(),
             self.safety_stock.to_string(),
             self.preorder_allotment.to_string(),
+            self.unsellable.to_string(),
+            self.restocked.to_string(),
+            format!("{:.2}", self.missed_in_bundles),
         ])
     }
 }

@@ -1,12 +1,14 @@
 //! The reports of sales, of the stock's value and of what to reorder.
 
+mod reorder;
 mod simulated_shop;
 
 use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_stock::{MIN_RETENTION, Retention, SalesTotals};
+use stanchion_kernel::Uuid;
+use stanchion_stock::{Fulfill, Lines, MIN_RETENTION, Reserve, Retention, Return, SalesTotals};
 use stanchion_store::Backend;
 use stanchion_store::query::Query;
 use stanchion_testkit::{
@@ -78,6 +80,38 @@ async fn take_back(shop: &Shop, order: &str, key: &str, lines: Value) {
     shop.post_once(&path, Some(key), body).ok().await;
 }
 
+/// Sells and ships units without a request, and returns the id of their order.
+async fn ship(shop: &Shop, sku: &str, units: i64) -> Uuid {
+    let stock = &shop.world.stock;
+    let reserve = Reserve::new(Lines::one(sku, units).unwrap());
+    let id = stock.reserve(reserve, None).await.unwrap().id;
+    stock.fulfill(id, Fulfill::default(), None).await.unwrap();
+    id
+}
+
+/// Ships units, of which some come back. Without a location, they are not restocked.
+async fn ship_and_return(
+    shop: &Shop,
+    sku: &str,
+    units: i64,
+    returned: i64,
+    location: Option<&str>,
+) {
+    let id = ship(shop, sku, units).await;
+    let returned = Return {
+        lines: Lines::one(sku, returned).unwrap(),
+        location: location.map(str::to_owned),
+        occurred_at: None,
+        if_version: None,
+        key: None,
+    };
+    shop.world
+        .stock
+        .take_return(id, returned, None)
+        .await
+        .unwrap();
+}
+
 /// Moves all that has happened within the last hour into the past, by at least an hour.
 async fn backdate(shop: &Shop, by: Duration) {
     shop.execute(match shop.world.store.backend() {
@@ -116,7 +150,7 @@ async fn sold_is_confirmed_less_canceled_and_a_return_has_its_own_day(world: Wor
         "test",
         "UPDATE stanchion_stock.reservations SET imported = true WHERE id = $1",
     );
-    let imported: stanchion_kernel::Uuid = imported.rsplit('/').next().unwrap().parse().unwrap();
+    let imported: Uuid = imported.rsplit('/').next().unwrap().parse().unwrap();
     mark.bind(imported)
         .execute(&shop.world.store)
         .await
@@ -469,7 +503,7 @@ async fn the_quantity_to_reorder_follows_the_formula(world: World) {
     let file = file.text().await.unwrap();
     assert_eq!(
         file.lines().nth(1),
-        Some("VASE,Lamp VASE,,1,0.00,3.00,3,1.00,-3,0,5")
+        Some("VASE,Lamp VASE,,1,0.00,3.00,3,1.00,-3,0,5,0,0,0.00")
     );
 
     shop.receive("LAMP", 36).await;

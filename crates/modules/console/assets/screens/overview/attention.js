@@ -45,7 +45,7 @@ export const reorderCard = (view) =>
 
 /** @param {import("../reports/parts.js").Reorder} item */
 function reorderItem(item) {
-  const { sku, name, variant, quantity } = item;
+  const { sku, name, variant, quantity, unsellable } = item;
   return h(
     "li",
     {},
@@ -54,6 +54,7 @@ function reorderItem(item) {
       name,
       `Reorder ${number(quantity)} × ${variant || sku}`,
     ),
+    unsellable > 0 && badge(`${number(unsellable)} not sellable`),
     daysLeftBadge(item),
   );
 }

@@ -72,21 +72,15 @@ export function reorder({ items }) {
     {
       title: "Available",
       kind: "number",
-      cell: ({ available, safety_stock, preorder_allotment }) => [
+      cell: ({ available, safety_stock, preorder_allotment, unsellable }) => [
         number(available),
         safety_stock > 0 && detail(`${number(safety_stock)} safety stock`),
         preorder_allotment > 0 &&
           detail(`${number(preorder_allotment)} expected for preorders`),
+        unsellable > 0 && detail(`${number(unsellable)} more not sellable`),
       ],
     },
-    {
-      title: "Sold per day",
-      kind: "number",
-      cell: ({ daily_rate, sold, days_on_sale }) => [
-        number(daily_rate, daily_rate < 1 ? 2 : 1),
-        detail(`${number(sold)} in ${plural(Math.round(days_on_sale), "day")}`),
-      ],
-    },
+    { title: "Needed per day", kind: "number", cell: dailyRate },
     { title: "Actions", kind: "actions", cell: receiveLink },
   ];
   return table(
@@ -98,6 +92,19 @@ export function reorder({ items }) {
       text: "A variant is listed here once it has sales, and its stock will not last that long.",
     }),
   );
+}
+
+/** Shows a rate with the figures that it comes from. @param {Reorder} item */
+function dailyRate(item) {
+  const { daily_rate, sold, restocked, days_on_sale } = item;
+  const days = plural(Math.round(days_on_sale), "day");
+  const missed = Math.round(item.missed_in_bundles);
+  return [
+    number(daily_rate, daily_rate < 1 ? 2 : 1),
+    detail(`${number(sold)} sold in ${days}`),
+    restocked > 0 && detail(`${number(restocked)} returned to stock`),
+    missed > 0 && detail(`about ${number(missed)} missed in bundles`),
+  ];
 }
 
 /** @param {string} text */

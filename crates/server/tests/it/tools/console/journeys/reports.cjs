@@ -28,9 +28,14 @@ async function fillShop(user) {
   await user.order("MUG", 1, "1001");
   const { id } = await user.order("TEE-M", 20, "1002");
   await user.api("POST", `/v1/reservations/${id}/fulfill`, {});
+  await user.api("PUT", "/v1/locations/damaged", {
+    name: "Damaged",
+    priority: 1,
+    sellable: false,
+  });
   await user.api("POST", `/v1/reservations/${id}/returns`, {
     lines: [{ sku: "TEE-M", quantity: 3 }],
-    restock: false,
+    location: "damaged",
   });
   await user.until(
     "/v1/reports/sales",
@@ -45,6 +50,7 @@ async function reorderTees(user) {
   const { page } = user;
   await user.link("Reorder list").click();
   await user.sees(/^570$/, user.row("TEE-M"));
+  await user.sees("3 more not sellable", user.row("TEE-M"));
   assert.equal(await page.locator("tbody tr").count(), 1);
   await user.audit();
   await page.getByLabel("Days").selectOption("Enough for 7 days");
@@ -113,6 +119,7 @@ exports.reorder = async (user) => {
   const card = page.locator(".card", { hasText: "1 variant to reorder" });
   await user.sees("Reorder 570 × M", card);
   await user.sees("1 day left", card);
+  await user.sees("3 not sellable", card);
   await user.sees("21 units", chart(user, "Sold"));
   await user.audit();
   assert.doesNotMatch(
