@@ -1251,9 +1251,10 @@ class Operations(Transport):
         JSON Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a
         new variant. Variants that it does not list stay as they are.
 
-        `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove.
-        Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units,
-        also requires the scope `stock:write`. A person also needs it to turn off `track_stock`."""
+        `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove,
+        or if a quantity that you change has been saved since. Removing a variant or changing a SKU counts as an edit of the product.
+        Setting `stock`, or removing a variant that has units, also requires the scope `stock:write`. A person also needs it to turn
+        off `track_stock`."""
         return cast(
             "types.Product",
             self._send(Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
@@ -3883,9 +3884,10 @@ class AsyncOperations(AsyncTransport):
         JSON Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a
         new variant. Variants that it does not list stay as they are.
 
-        `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove.
-        Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units,
-        also requires the scope `stock:write`. A person also needs it to turn off `track_stock`."""
+        `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove,
+        or if a quantity that you change has been saved since. Removing a variant or changing a SKU counts as an edit of the product.
+        Setting `stock`, or removing a variant that has units, also requires the scope `stock:write`. A person also needs it to turn
+        off `track_stock`."""
         return cast(
             "types.Product",
             await self._send(Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),

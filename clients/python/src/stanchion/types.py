@@ -2601,7 +2601,7 @@ class ProductSummary(TypedDict):
     version: int
     """
     Version: 1 for a new product. It rises with every change of the product, its variants or its images, and when a sale starts or
-    ends, but not with its stock.
+    ends. Of the changes of its stock, only a quantity that is saved with the product counts.
     """
     created_at: str
     """
@@ -3834,6 +3834,7 @@ class VariantCount(TypedDict):
     on_hand: int
     """
     Units on the shelf, including those in carts and in orders that have not shipped. Fewer than these cause a shortage.
+    An unchanged quantity does not rank as a count.
     """
     expected: NotRequired[int]
     """
@@ -5668,7 +5669,7 @@ class MovementPage(TypedDict):
     """
     former_skus: NotRequired[list[FormerSku]]
     """
-    The SKUs that the variant had before it was renamed, the latest first; only on the last page.
+    The SKUs that the variant had before it was renamed or restored, the latest first; only on the last page.
     """
     next_cursor: NotRequired[str | None]
     """
@@ -5933,11 +5934,19 @@ class Reorder(ReportedVariant):
     """
     daily_rate: float
     """
-    `sold` divided by `days_on_sale`.
+    `sold` minus `restocked` plus `missed_in_bundles`, divided by `days_on_sale`; never below 0.
     """
     sold: int
     """
     Units that were sold in `days_on_sale`, alone or in bundles, while the stock was tracked.
+    """
+    restocked: int
+    """
+    Units that were returned to a sellable location in the same period, alone or in bundles.
+    """
+    missed_in_bundles: float
+    """
+    An estimate of the further units that bundles would have used up, if their other components had not been sold out.
     """
     days_on_sale: float
     """
@@ -5954,6 +5963,10 @@ class Reorder(ReportedVariant):
     preorder_allotment: int
     """
     The backorder limit of a preorder, which stands for units that are already on their way; otherwise 0.
+    """
+    unsellable: int
+    """
+    Units at locations that are not sellable. They may be damaged, so `quantity` does not subtract them.
     """
 
 
@@ -6060,7 +6073,7 @@ class ReservationPatch(TypedDict):
     locations: NotRequired[list[str] | None]
     """
     Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
-    `null`, it may use all locations, and no unit moves.
+    `null`, it may use all locations, and no unit moves. A cart's backorders get only units that no confirmed backorder needs.
     """
     ttl_seconds: NotRequired[int | None]
     """

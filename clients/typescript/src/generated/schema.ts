@@ -1591,9 +1591,9 @@ export interface paths {
          *     Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a new variant. Variants
          *     that it does not list stay as they are.
          *
-         *     `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove. Removing
-         *     a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units, also
-         *     requires the scope `stock:write`. A person also needs it to turn off `track_stock`.
+         *     `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove, or if a
+         *     quantity that you change has been saved since. Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or
+         *     removing a variant that has units, also requires the scope `stock:write`. A person also needs it to turn off `track_stock`.
          */
         patch: operations["update_product"];
         trace?: never;
@@ -5853,7 +5853,7 @@ export interface components {
             items: components["schemas"]["Movement"][];
             /** @description Totals by location of the older movements that `stock.retention_days` has removed; only on the last page. */
             opening_balances?: components["schemas"]["OpeningBalance"][];
-            /** @description The SKUs that the variant had before it was renamed, the latest first; only on the last page. */
+            /** @description The SKUs that the variant had before it was renamed or restored, the latest first; only on the last page. */
             former_skus?: components["schemas"]["FormerSku"][];
             /** @description Value of `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
@@ -6659,7 +6659,7 @@ export interface components {
             /**
              * Format: int64
              * @description Version: 1 for a new product. It rises with every change of the product, its variants or its images, and when a sale starts or
-             *     ends, but not with its stock.
+             *     ends. Of the changes of its stock, only a quantity that is saved with the product counts.
              */
             version: number;
             /**
@@ -6914,7 +6914,7 @@ export interface components {
             days_left: number;
             /**
              * Format: double
-             * @description `sold` divided by `days_on_sale`.
+             * @description `sold` minus `restocked` plus `missed_in_bundles`, divided by `days_on_sale`; never below 0.
              */
             daily_rate: number;
             /**
@@ -6922,6 +6922,16 @@ export interface components {
              * @description Units that were sold in `days_on_sale`, alone or in bundles, while the stock was tracked.
              */
             sold: number;
+            /**
+             * Format: int64
+             * @description Units that were returned to a sellable location in the same period, alone or in bundles.
+             */
+            restocked: number;
+            /**
+             * Format: double
+             * @description An estimate of the further units that bundles would have used up, if their other components had not been sold out.
+             */
+            missed_in_bundles: number;
             /**
              * Format: double
              * @description The time in which the variant was not sold out, at least 1. It covers about the last 28 such days, however long ago they were.
@@ -6942,6 +6952,11 @@ export interface components {
              * @description The backorder limit of a preorder, which stands for units that are already on their way; otherwise 0.
              */
             preorder_allotment: number;
+            /**
+             * Format: int64
+             * @description Units at locations that are not sellable. They may be damaged, so `quantity` does not subtract them.
+             */
+            unsellable: number;
         };
         /** @description What to reorder. */
         ReorderReport: components["schemas"]["ReportPage"] & {
@@ -7137,7 +7152,7 @@ export interface components {
             lines?: components["schemas"]["ReservationPatchLines"];
             /**
              * @description Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
-             *     `null`, it may use all locations, and no unit moves.
+             *     `null`, it may use all locations, and no unit moves. A cart's backorders get only units that no confirmed backorder needs.
              */
             locations?: string[] | null;
             /**
@@ -8282,6 +8297,7 @@ export interface components {
             /**
              * Format: int64
              * @description Units on the shelf, including those in carts and in orders that have not shipped. Fewer than these cause a shortage.
+             *     An unchanged quantity does not rank as a count.
              */
             on_hand: number;
             /**
