@@ -104,6 +104,17 @@ pub(super) async fn a_cart_that_moves_leaves_enough_units_for_the_confirmed_back
     subject.receive("A", 1).await;
     pick_up(cart).await.expect("moved");
     assert_eq!(allocated(&subject.ship(first).await), "A default 1");
+
+    // A unit that has gone missing is no better than a backorder.
+    subject.receive("B", 1).await;
+    subject.allow_backorders("B", 9).await;
+    let cart = subject.hold(&[("B", 1)]).await.id;
+    subject.order(&[("B", 1)]).await;
+    subject.find("B", None, 0).await;
+    subject.receive_at("B", "berlin", 1).await;
+    assert!(is_short(&pick_up(cart).await));
+    subject.receive_at("B", "berlin", 1).await;
+    pick_up(cart).await.expect("moved");
 }
 
 pub(super) async fn backordered_units_are_given_up_first(subject: Subject) {

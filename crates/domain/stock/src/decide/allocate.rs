@@ -98,10 +98,17 @@ impl Decider {
         each.sum()
     }
 
-    /// Returns the number of [unallocated](Self::unallocated) units of a SKU that the confirmed backorders do not need.
-    pub(super) fn spare(&self, sku: &str) -> i64 {
+    /// Returns how many of its units at a place an unpaid cart may move. A backordered or missing unit leaves none behind, so it can only
+    /// take an [unallocated](Self::unallocated) one that the confirmed backorders do not need.
+    pub(super) fn movable_by_cart(&self, sku: &str, place: &str, units: i64) -> i64 {
+        let missing = (-self.units(sku, place).available()).max(0);
         let owed = self.units(sku, BACKORDER).confirmed;
-        (self.unallocated(sku, &self.locations) - owed).max(0)
+        let spare = (self.unallocated(sku, &self.locations) - owed).max(0);
+        if missing <= spare {
+            units
+        } else {
+            units.min(spare)
+        }
     }
 
     /// Returns the number of units of a SKU at a location that no order has. They go to the first cart that is paid for.

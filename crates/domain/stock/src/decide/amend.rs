@@ -6,9 +6,7 @@ use super::Decider;
 use super::allocate::Owner;
 use super::hold::SafetyStock;
 use super::update::{check_none_short, exceeding, short_line};
-use crate::model::{
-    BACKORDER, HeldLine, Lines, MovementKind, Outcome, Refusal, Reservation, State,
-};
+use crate::model::{HeldLine, Lines, MovementKind, Outcome, Refusal, Reservation, State};
 
 impl Decider {
     pub(super) fn extend(&self, cart: &mut Reservation, ttl: Duration, longest: Duration) {
@@ -89,11 +87,10 @@ impl Decider {
                 let mut stranded = 0;
                 for (place, units) in self.weakest_first(part) {
                     if !listed.contains(&place) {
-                        // An unpaid cart must not take a delivery away from the orders that wait for it.
-                        let allowed = if place == BACKORDER && !owner.is_confirmed {
-                            units.min(self.spare(&part.sku))
-                        } else {
+                        let allowed = if owner.is_confirmed {
                             units
+                        } else {
+                            self.movable_by_cart(&part.sku, &place, units)
                         };
                         stranded += units - self.reallocate(owner, part, &place, allowed, listed);
                     }

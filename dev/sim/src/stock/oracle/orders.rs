@@ -85,7 +85,7 @@ pub(super) fn check_move(cart: &Cart<'_>, told: Told<'_>) -> Result<(), String> 
         let everywhere: Vec<_> = row.locations().map(|(code, _)| code).collect();
         !cart.is_order
             && !cart.may_backorder
-            && backordered(cart.old, sku) > 0
+            && units > 0
             && units + row.backorders.confirmed > free(&row, &everywhere)
     };
     let lines = match told {
@@ -93,7 +93,10 @@ pub(super) fn check_move(cart: &Cart<'_>, told: Told<'_>) -> Result<(), String> 
         Err(short) => {
             return require_reason(short, |sku| {
                 let units = outside(cart.old, sku);
-                units > free(&row(cart.rows, sku), &cart.locations) || takes_from_orders(sku, units)
+                let row = row(cart.rows, sku);
+                let lacks_units = backordered(cart.old, sku) > 0 || row.shortage() > 0;
+                units > free(&row, &cart.locations)
+                    || (lacks_units && takes_from_orders(sku, units))
             });
         }
     };
