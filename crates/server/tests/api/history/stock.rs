@@ -457,7 +457,15 @@ async fn an_undone_save_hides_no_delivery_of_a_preorder(shop: Shop) {
     }
     assert_eq!(shop.get("/v1/stock/a").await["backorder_limit"], 10);
 
-    let mistake = save_quantity(&shop, "a", 6, 90).await;
+    let mistake = save_quantity(&shop, "a", 6, 8).await;
+    adjust(&shop, "a", json!({"delta": 1})).await;
+    let undo = shop.run(with_stock(&mistake)).await;
+    assert_eq!(
+        undo["skips"][0]["detail"],
+        "It may have changed since, so it stays. If it is a preorder's allotment, it needs correcting."
+    );
+
+    let mistake = save_quantity(&shop, "a", 7, 90).await;
     send_count(&shop, json!({"sku": "a", "on_hand": 6})).await;
     let undo = shop.run(with_stock(&mistake)).await;
     assert_eq!(

@@ -68,11 +68,12 @@ impl Reversals {
             match self.0.get(&(planned.product_id, sku.clone())) {
                 Some(Ok(reversal)) => {
                     for setting in &reversal.kept {
-                        planned.skip_stock(
-                            &sku,
-                            setting,
-                            "It may have changed since, so it stays.",
-                        );
+                        let detail = if setting == BACKORDER_LIMIT {
+                            "It may have changed since, so it stays. If it is a preorder's allotment, it needs correcting."
+                        } else {
+                            "It may have changed since, so it stays."
+                        };
+                        planned.skip_stock(&sku, setting, detail);
                     }
                     undo.effect.clone_from(&reversal.effect);
                     planned.stock.push(undo);
