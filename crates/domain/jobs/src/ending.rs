@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::failure::{ErrorChain, Failure};
-use crate::model::{JobResult, Outcome, Policy, Reason};
+use crate::model::{Backoff, Jitter, JobResult, Outcome, Policy, Reason};
 use crate::rescue::RescueRules;
 
 /// End of an attempt.
@@ -44,9 +44,21 @@ pub(crate) const QUARANTINE_ADVICE: &str = "to clear the quarantine, requeue thi
 /// Longest delay that a handler can ask for.
 const MAX_DELAY: Duration = Duration::from_hours(30 * 24);
 
+/// Delays of a job during an outage.
+const OUTAGE_BACKOFF: Backoff = Backoff {
+    base: Duration::from_secs(1),
+    cap: Duration::from_mins(1),
+    jitter: Jitter::Equal,
+};
+/// Last attempt in which an outage is no failure. With an average delay of 45 s, it comes after 25 hours. The job's age would be a worse
+/// limit, because a job can wait for a day before its first attempt.
+const MAX_OUTAGE_ATTEMPTS: u32 = 2_000;
+
 /// Data for the decision about an attempt.
 pub(crate) struct Decision<'a> {
     pub(crate) policy: &'a Policy,
+    /// Number of this attempt, from 1.
+    pub(crate) attempt: u32,
     /// Number of failed attempts before this one.
     pub(crate) failures: u32,
     /// Number of processes that died on the input.
@@ -88,7 +100,13 @@ impl Decision<'_> {
 
     fn returned(&self, failure: &Failure) -> Outcome {
         match failure {
-            Failure::Error(error) => self.failed(Reason::Error, ErrorChain(&**error).to_string()),
+            Failure::Outage(error) if self.attempt <= MAX_OUTAGE_ATTEMPTS => Outcome::Outage {
+                after: OUTAGE_BACKOFF.pause(self.attempt.saturating_sub(1), self.random),
+                message: ErrorChain(&**error).to_string(),
+            },
+            Failure::Error(error) | Failure::Outage(error) => {
+                self.failed(Reason::Error, ErrorChain(&**error).to_string())
+            }
             Failure::RetryAfter(after, error) => {
                 let message = ErrorChain(&**error).to_string();
                 self.retry(Reason::Error, message, MAX_DELAY.min(*after))

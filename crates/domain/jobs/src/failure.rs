@@ -10,6 +10,9 @@ pub enum Failure {
     Error(Box<dyn Error + Send + Sync>),
     /// An error. The job is retried after this delay, at most 30 days.
     RetryAfter(Duration, Box<dyn Error + Send + Sync>),
+    /// A service that the handler needs is down, which is not the job's fault. The job is retried at most a minute later, and uses none of
+    /// its `max_attempts`. After 2,000 attempts, which take about a day, this counts as a [`Failure::Error`].
+    Outage(Box<dyn Error + Send + Sync>),
     /// An error that a retry cannot fix. The job becomes a dead letter immediately.
     Permanent(Box<dyn Error + Send + Sync>),
     /// The job is postponed by this delay, at most 30 days. Not a failure.

@@ -84,7 +84,10 @@ pub(crate) fn settled(
 ) {
     let labels = labels(queue, priority);
     counter!("stanchion_jobs_ended_total", "outcome" => outcome.event().as_str()).increment(1);
-    let has_failed = matches!(outcome, Outcome::Retry { .. } | Outcome::Dead { .. });
+    let has_failed = matches!(
+        outcome,
+        Outcome::Retry { .. } | Outcome::Outage { .. } | Outcome::Dead { .. }
+    );
     counter!("stanchion_jobs_attempts_total", "queue" => LABELS.label(queue), "failed" => if has_failed { "true" } else { "false" }).increment(1);
     if let Some(ran) = ran {
         histogram!("stanchion_jobs_run_seconds", &labels).record(ran);
@@ -99,6 +102,10 @@ pub(crate) fn settled(
         }
         Outcome::Retry { reason, .. } => {
             counter!("stanchion_jobs_retries_total", "reason" => reason.as_str()).increment(1);
+        }
+        Outcome::Outage { .. } => {
+            counter!("stanchion_jobs_retries_total", "reason" => Reason::Error.as_str())
+                .increment(1);
         }
         Outcome::Dead { reason, .. } => dead(queue, *reason),
         Outcome::Snooze { .. } | Outcome::GiveBack | Outcome::Park | Outcome::Cancelled => {}

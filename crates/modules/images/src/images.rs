@@ -15,6 +15,7 @@ mod inbox;
 mod leftovers;
 mod lists;
 mod memory;
+mod outage;
 mod render;
 mod rendered;
 mod restore;

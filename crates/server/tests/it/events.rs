@@ -6,6 +6,7 @@ mod downloads;
 mod imports;
 mod inbox;
 mod managed;
+mod outages;
 mod proxies;
 mod quantities;
 mod replaced_images;

@@ -65,15 +65,17 @@ impl Ending {
             Outcome::Retry { .. } => (true, true),
             Outcome::Completed(_) | Outcome::Snooze { .. } | Outcome::Cancelled => (false, true),
             Outcome::Dead { reason, .. } => (reason.is_failure(), reason.is_failure()),
-            // The attempt may not have started.
-            Outcome::GiveBack | Outcome::Park => (false, false),
+            // The attempt may not have started, or not have got its input.
+            Outcome::GiveBack | Outcome::Park | Outcome::Outage { .. } => (false, false),
         };
         let result = match &outcome {
             Outcome::Completed(Some(result)) => Some(result.as_str().to_owned()),
             _ => None,
         };
         let (delay, text) = match outcome {
-            Outcome::Retry { after, message, .. } => (Some(after), Some(message)),
+            Outcome::Retry { after, message, .. } | Outcome::Outage { after, message } => {
+                (Some(after), Some(message))
+            }
             Outcome::Snooze { after } => (Some(after), None),
             Outcome::Dead { message, .. } => (None, Some(message)),
             Outcome::Completed(_) | Outcome::GiveBack | Outcome::Park | Outcome::Cancelled => {
@@ -147,7 +149,9 @@ pub(crate) fn needs_hint(settlements: &[Settlement]) -> bool {
     let needs_hint = |settlement: &Settlement| match settlement.outcome {
         Outcome::GiveBack | Outcome::Dead { .. } => true,
         Outcome::Retry { after, .. } | Outcome::Snooze { after } => after.is_zero(),
-        Outcome::Completed(_) | Outcome::Park | Outcome::Cancelled => false,
+        Outcome::Completed(_) | Outcome::Outage { .. } | Outcome::Park | Outcome::Cancelled => {
+            false
+        }
     };
     settlements.iter().any(needs_hint)
 }

@@ -7,6 +7,7 @@ use crate::model::{Claimed, Policy};
 fn outcome(claimed: &Claimed, end: AttemptEnd, stop: Option<StopReason>, random: u64) -> Outcome {
     let decision = Decision {
         policy: &claimed.policy,
+        attempt: claimed.fence.attempt,
         failures: claimed.failures,
         crashes: claimed.crashes,
         rules: RescueRules::default(),
@@ -56,6 +57,22 @@ fn a_failure_is_retried_until_its_attempts_are_used_up() {
     }
     let last = ends(2, failed(error()), None);
     assert_eq!(last, dead(Reason::Error, "no luck".to_owned()));
+}
+
+#[test]
+fn an_outage_is_retried_every_minute_for_a_day_and_then_counts_as_a_failure() {
+    let mut job = claimed(2, 0);
+    let mut waited = Duration::ZERO;
+    let last = loop {
+        let end = failed(Failure::Outage("down".into()));
+        match outcome(&job, end, None, u64::MAX / 2) {
+            Outcome::Outage { after, .. } if after <= Duration::from_mins(1) => waited += after,
+            other => break other,
+        }
+        job.fence.attempt += 1;
+    };
+    assert_eq!(waited.as_secs() / 3600, 24);
+    assert_eq!(last, dead(Reason::Error, "down".to_owned()));
 }
 
 #[test]

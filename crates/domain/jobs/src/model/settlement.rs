@@ -17,6 +17,14 @@ pub enum Outcome {
         /// Error message.
         message: String,
     },
+    /// The attempt failed because a service is down, and the job is retried after a delay. It is recorded as an error, but does not count
+    /// as a failure.
+    Outage {
+        /// Delay before the next attempt.
+        after: Duration,
+        /// Error message.
+        message: String,
+    },
     /// The job becomes a dead letter.
     Dead {
         /// Reason of the failure.
@@ -43,7 +51,7 @@ impl Outcome {
     pub fn event(&self) -> Event {
         match self {
             Self::Completed(_) => Event::Complete,
-            Self::Retry { .. } => Event::Retry,
+            Self::Retry { .. } | Self::Outage { .. } => Event::Retry,
             Self::Dead { .. } => Event::GiveUp,
             Self::Snooze { .. } => Event::Snooze,
             Self::GiveBack => Event::GiveBack,
@@ -58,6 +66,7 @@ impl Outcome {
         match self {
             Self::Completed(_) => None,
             Self::Retry { reason, .. } | Self::Dead { reason, .. } => Some(*reason),
+            Self::Outage { .. } => Some(Reason::Error),
             Self::Snooze { .. } => Some(Reason::Snoozed),
             Self::GiveBack => Some(Reason::GivenBack),
             Self::Park => Some(Reason::UnknownKind),

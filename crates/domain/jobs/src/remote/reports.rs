@@ -180,6 +180,7 @@ async fn decide_and_settle(parts: &Parts, ends: &[Report]) -> Vec<Settled> {
         let attempt: &RunningAttempt = attempt_of(report)?;
         let decision = Decision {
             policy: &attempt.policy,
+            attempt: fence.attempt,
             failures: attempt.failures,
             // The database adds the crashes when the attempt ends.
             crashes: 0,

@@ -137,6 +137,7 @@ impl Held {
     fn outcome(&self, shared: &Shared, end: AttemptEnd) -> Outcome {
         let decision = Decision {
             policy: &self.claimed.policy,
+            attempt: self.claimed.fence.attempt,
             failures: self.claimed.failures,
             crashes: self.claimed.crashes,
             rules: shared.config().rules,

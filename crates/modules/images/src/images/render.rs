@@ -14,12 +14,11 @@ use stanchion_kernel::Uuid;
 use stanchion_media::{ContentHash, Encoding, Key, RenderTask};
 use stanchion_store::objects::{ObjectKey, Objects, ObjectsError, Wanted};
 use tokio::io::AsyncWriteExt as _;
-use tokio_util::io::StreamReader;
 use tracing::Instrument as _;
 
 use super::leftovers::RENDER_PREFIX;
 use super::sandbox::{self, RenderedFile};
-use super::{DownloadImage, Images, check, object_key};
+use super::{DownloadImage, Images, check, object_key, outage};
 
 /// Queue for the jobs of images.
 pub const QUEUE: &str = "renditions";
@@ -93,12 +92,12 @@ impl Images {
         let images = self.clone();
         let handlers = handlers.with::<ImportImage>(move |args, context: Context| {
             let images = images.clone();
-            async move { images.import(args, &context).await }
+            async move { images.import(args, &context).await.map_err(outage::detect) }
         })?;
         let images = self.clone();
         let handlers = handlers.with::<DownloadImage>(move |args, _: Context| {
             let images = images.clone();
-            async move { images.download_listed(args).await }
+            async move { images.download_listed(args).await.map_err(outage::detect) }
         })?;
         let images = self.clone();
         handlers.with::<RenderImage>(move |args: RenderArgs, context: Context| {
@@ -107,6 +106,7 @@ impl Images {
                 images
                     .measured(args.task.encoding, images.render(args, &context))
                     .await
+                    .map_err(outage::detect)
             }
         })
     }
@@ -235,14 +235,15 @@ impl Images {
     /// Copies the original from the object store to the file `original` in `directory`.
     async fn fetch(&self, original: ContentHash, directory: &Path) -> Result<(), Failure> {
         let key = object_key(Key::Original(original))?;
-        let found = match self.objects.get(&key, Wanted::All).await {
+        let mut found = match self.objects.get(&key, Wanted::All).await {
             Ok(found) => found,
             Err(error @ ObjectsError::NotFound) => return Err(Failure::permanent(error)),
             Err(error) => return Err(error.into()),
         };
-        let mut reader = StreamReader::new(found.stream.map_err(std::io::Error::other));
         let mut file = tokio::fs::File::create(directory.join(sandbox::ORIGINAL)).await?;
-        tokio::io::copy(&mut reader, &mut file).await?;
+        while let Some(chunk) = found.stream.try_next().await? {
+            file.write_all(&chunk).await?;
+        }
         file.flush().await?;
         Ok(())
     }

@@ -135,6 +135,12 @@ impl Images {
         let mut renditions = Vec::new();
         let original = upload.hash;
         let directory = upload.directory.path();
+        // The original goes first, so that the retries during an outage of the store render nothing.
+        let key = object_key(Key::Original(original))?;
+        self.objects.stage(&key).await?;
+        self.objects
+            .put_file(&key, &directory.join(ORIGINAL))
+            .await?;
         for &encoding in &self.settings.encodings {
             let recipe = self.settings.pipeline.recipe.clone();
             let task = RenderTask {
@@ -155,11 +161,6 @@ impl Images {
                 self.objects.put(&key, file.bytes).await?;
             }
         }
-        let key = object_key(Key::Original(original))?;
-        self.objects.stage(&key).await?;
-        self.objects
-            .put_file(&key, &directory.join(ORIGINAL))
-            .await?;
         let original = Original {
             source: Some(source),
             ..describe(original, upload.bytes, &upload.probed)

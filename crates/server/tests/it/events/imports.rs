@@ -74,7 +74,7 @@ async fn missing_stores_are_outages_that_name_their_settings() {
 
     rename("inbox", "away");
     let job = enqueue(&shop, "lamp.jpg").await;
-    let has_failed = |job: &Value| job["failures"] != 0 || job["state"] == "dead";
+    let has_failed = |job: &Value| job["attempts"][0].is_object();
     let failed = shop.until(&format!("/v1/jobs/{job}"), has_failed).await;
     assert_contains(&failed.to_string(), "correct `media.inbox`");
     rename("away", "inbox");

@@ -1,0 +1,50 @@
+//! The jobs of images during an outage of the object store.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+use stanchion_testkit::{Fetch as _, assert_contains, assert_lacks, id_of, on_both_databases};
+
+use crate::deployment::Deployment;
+use crate::server::photo;
+use crate::site::Site;
+
+on_both_databases! { an_outage_of_the_store_uses_no_attempts }
+
+const CONFIG: &str = "media.inbox = 'file:inbox'
+media.store = 'file:media'
+media.webp = false";
+
+async fn an_outage_of_the_store_uses_no_attempts(site: Site) {
+    let shop = Deployment::start(site, CONFIG).await;
+    let product = format!("/v1/products/{}", shop.product("A").await);
+    let path = |name| shop.site.path().join(name);
+    shop.site.write("inbox/lamp.jpg", photo(1));
+    shop.set_switch("queue.renditions", false).await;
+    let upload = shop.request(Method::POST, &format!("{product}/images"));
+    let (_, upload) = upload.body(photo(2)).status_and_json().await;
+
+    std::fs::rename(path("media"), path("away")).expect("a directory");
+    shop.set_switch("queue.renditions", true).await;
+    let args = json!({"sku": "A", "key": "lamp.jpg"});
+    let policy = json!({"max_attempts": 1});
+    let import = json!({"kind": "image.import", "queue": "images", "args": args, "policy": policy});
+    let import = shop.post("/v1/jobs", import).await;
+    let jobs = [upload["job_id"].as_str().expect("an id"), id_of(&import)];
+    for id in jobs {
+        let has_run = |job: &Value| job["attempts"][0].is_object();
+        let job = shop.until(&format!("/v1/jobs/{id}"), has_run).await;
+        assert_eq!(job["failures"], 0, "{job}");
+        assert_eq!(job["attempts"][0]["reason"], "error");
+        assert_contains(&job["attempts"][0]["message"].to_string(), "`media.store`");
+    }
+
+    let metrics = shop.server.text("/metrics").await;
+    assert_lacks(&metrics, r#"outcome="rendered"} 1"#);
+
+    std::fs::rename(path("away"), path("media")).expect("a directory");
+    for id in jobs {
+        shop.job_in_state(id, "completed").await;
+    }
+    let is_ready = |product: &Value| (0..2).all(|n| product["images"][n]["state"] == "ready");
+    shop.until(&product, is_ready).await;
+}
