@@ -1,5 +1,5 @@
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use serde::Serialize;
 use stanchion_store::Transaction;
@@ -8,6 +8,7 @@ use crate::backend::{JobStore, Verdict};
 use crate::error::{Invalid, JobsError};
 use crate::leases::HeldLease;
 use crate::model::{Claimed, Fence, JobId, JobResult, Outcome, Progress, Settlement, Traceparent};
+use crate::worker::Slot;
 
 /// The current attempt of a job, for its handler. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -18,6 +19,8 @@ struct Inner {
     claimed: Claimed,
     job_store: Arc<dyn JobStore>,
     lease: Arc<HeldLease>,
+    /// Weak, because a handler can keep its context after the attempt.
+    slot: Weak<Slot>,
     completed: AtomicBool,
     result: Mutex<Option<JobResult>>,
 }
@@ -27,11 +30,13 @@ impl Context {
         claimed: Claimed,
         job_store: Arc<dyn JobStore>,
         lease: Arc<HeldLease>,
+        slot: Weak<Slot>,
     ) -> Self {
         Self(Arc::new(Inner {
             claimed,
             job_store,
             lease,
+            slot,
             completed: AtomicBool::new(false),
             result: Mutex::default(),
         }))
@@ -85,6 +90,16 @@ impl Context {
     #[must_use]
     pub fn is_cancelled(&self) -> bool {
         self.0.lease.stop_reason().is_some()
+    }
+
+    /// Lets the worker use this job's [`Weight`](crate::Weight) for other jobs while it waits, for example for a slow download. The job
+    /// still counts against the worker's `concurrency`.
+    ///
+    /// Afterwards, the job continues at once, even if others have started in the meantime. The worker can then be above its capacity until
+    /// some of them end, so guard memory that must not be exceeded with a semaphore.
+    pub async fn without_weight<T>(&self, wait: impl Future<Output = T>) -> T {
+        let _lent = self.0.slot.upgrade().and_then(Slot::lend);
+        wait.await
     }
 
     /// Reports the progress, 0 to 100 percent. It is stored with the next renewal of the lease.

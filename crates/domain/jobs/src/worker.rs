@@ -11,6 +11,7 @@ mod settler;
 mod shared;
 
 pub use config::{LinkTrace, Maintenance, WorkerConfig};
+pub(crate) use shared::Slot;
 
 use std::sync::Arc;
 

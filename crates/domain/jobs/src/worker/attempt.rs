@@ -2,7 +2,7 @@
 
 use std::any::Any;
 use std::panic::{self, AssertUnwindSafe};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::Duration;
 
@@ -60,13 +60,16 @@ impl Held {
         {
             link(&span, parent);
         }
-        self.attempt(&shared).instrument(span).await;
+        let slot = Arc::new(slot);
+        let attempt = self.attempt(&shared, Arc::downgrade(&slot));
+        attempt.instrument(span).await;
         drop(slot);
     }
 
-    async fn attempt(self, shared: &Arc<Shared>) {
+    async fn attempt(self, shared: &Arc<Shared>, slot: Weak<Slot>) {
         let job_store = Arc::clone(shared.job_store());
-        let context = Context::new(self.claimed.clone(), job_store, Arc::clone(&self.lease));
+        let lease = Arc::clone(&self.lease);
+        let context = Context::new(self.claimed.clone(), job_store, lease, slot);
         let began = shared.now();
         let timeout = began.saturating_add(self.claimed.policy.timeout);
         self.lease.renew_until(Some(timeout));

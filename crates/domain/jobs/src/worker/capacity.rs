@@ -9,6 +9,8 @@ pub(super) struct Capacity {
     total: Weight,
     concurrency: usize,
     running: usize,
+    /// Number of the running jobs that have lent their weight to others.
+    weightless: usize,
     used: Weight,
     /// Largest weight of a kind in each resource.
     largest: Weight,
@@ -34,19 +36,20 @@ impl Capacity {
             total: config.capacity,
             concurrency: config.concurrency.max(1),
             running: 0,
+            weightless: 0,
             used: NOTHING,
             largest,
             typical: largest,
         }
     }
 
-    /// Reserves the resources for a job and returns whether it fits. A job that needs more than all resources fits if nothing
-    /// else runs.
+    /// Reserves the resources for a job and returns whether it fits. A job that needs more than all resources fits if no other
+    /// job uses any.
     pub(super) fn take(&mut self, weight: Weight) -> bool {
         let used = combine(self.used, weight, u32::saturating_add, u64::saturating_add);
         let is_within = used.cpu_millis <= self.total.cpu_millis
             && used.memory_bytes <= self.total.memory_bytes;
-        let fits = self.running == 0 || (self.running < self.concurrency && is_within);
+        let fits = self.running < self.concurrency && (is_within || self.is_idle());
         if fits {
             self.running += 1;
             self.used = used;
@@ -65,18 +68,34 @@ impl Capacity {
         self.used = combine(self.used, weight, u32::saturating_sub, u64::saturating_sub);
     }
 
+    /// Frees the resources of a job that keeps running.
+    pub(super) fn lend(&mut self, weight: Weight) {
+        self.weightless += 1;
+        self.used = combine(self.used, weight, u32::saturating_sub, u64::saturating_sub);
+    }
+
+    /// Undoes [`Capacity::lend`], even if the weight no longer fits. No further job starts until the excess is gone.
+    pub(super) fn reclaim(&mut self, weight: Weight) {
+        self.weightless = self.weightless.saturating_sub(1);
+        self.used = combine(self.used, weight, u32::saturating_add, u64::saturating_add);
+    }
+
+    fn is_idle(&self) -> bool {
+        self.running == self.weightless
+    }
+
     pub(super) fn free_slots(&self) -> FreeSlots {
         let slots = self.concurrency.saturating_sub(self.running);
         let max_jobs = slots.min(self.fitting(self.typical));
         // An idle worker takes at least one job, even if the job needs more than the capacity.
-        let jobs = if self.running == 0 {
+        let jobs = if self.is_idle() && slots > 0 {
             max_jobs.max(1)
         } else {
             max_jobs
         };
         FreeSlots {
             jobs: u32::try_from(jobs).unwrap_or(u32::MAX),
-            fits_all: jobs <= self.fitting(self.largest) || (self.running == 0 && jobs == 1),
+            fits_all: jobs <= self.fitting(self.largest) || (self.is_idle() && jobs == 1),
         }
     }
 
@@ -164,6 +183,26 @@ mod tests {
         assert_eq!(capacity.free_slots().jobs, 0);
         capacity.release(cpu(5000));
         assert!(capacity.take(cpu(1)));
+    }
+
+    #[test]
+    fn a_lent_weight_makes_room_until_it_is_reclaimed() {
+        for weight in [cpu(1000), cpu(5000)] {
+            let mut capacity = capacity(2, weight);
+            assert!(capacity.take(weight));
+            capacity.lend(weight);
+            assert_eq!(capacity.free_slots(), free(1));
+            assert!(capacity.take(weight));
+            capacity.lend(weight);
+            assert_eq!(capacity.free_slots().jobs, 0, "both still count as jobs");
+
+            capacity.reclaim(weight);
+            capacity.reclaim(weight);
+            capacity.release(weight);
+            assert_eq!(capacity.free_slots().jobs, 0);
+            capacity.release(weight);
+            assert_eq!(capacity.free_slots(), free(1));
+        }
     }
 
     proptest! {

@@ -1,3 +1,4 @@
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -69,9 +70,10 @@ impl Shared {
 
 /// Slot of a running job. Dropping it frees the resources.
 #[derive(Debug)]
-pub(super) struct Slot {
+pub(crate) struct Slot {
     shared: Arc<Shared>,
     weight: Weight,
+    is_lent: AtomicBool,
 }
 
 impl Slot {
@@ -81,7 +83,18 @@ impl Slot {
         is_taken.then(|| Self {
             shared: Arc::clone(shared),
             weight,
+            is_lent: AtomicBool::new(false),
         })
+    }
+
+    /// Lets other jobs use the resources until the result is dropped. Returns `None` if they already may.
+    pub(crate) fn lend(self: Arc<Self>) -> Option<LentSlot> {
+        if self.is_lent.swap(true, Ordering::SeqCst) {
+            return None;
+        }
+        self.shared.capacity().lend(self.weight);
+        self.shared.freed.notify_one();
+        Some(LentSlot(self))
     }
 }
 
@@ -89,5 +102,17 @@ impl Drop for Slot {
     fn drop(&mut self) {
         self.shared.capacity().release(self.weight);
         self.shared.freed.notify_one();
+    }
+}
+
+/// Slot whose resources other jobs may use. Dropping it takes them back.
+#[derive(Debug)]
+pub(crate) struct LentSlot(Arc<Slot>);
+
+impl Drop for LentSlot {
+    fn drop(&mut self) {
+        let slot = &self.0;
+        slot.shared.capacity().reclaim(slot.weight);
+        slot.is_lent.store(false, Ordering::SeqCst);
     }
 }
