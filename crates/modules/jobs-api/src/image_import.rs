@@ -7,6 +7,11 @@ use stanchion_jobs::{Backoff, Jitter, Job, Policy, Weight};
 
 /// Queue of [`ImportImage`].
 pub const IMPORT_QUEUE: &str = "images";
+/// Resources that a worker plans for an image before it knows its size.
+pub const RENDER_WEIGHT: Weight = Weight {
+    cpu_millis: 1_000,
+    memory_bytes: 450_000_000,
+};
 
 /// Job that checks a file like an upload, renders it and adds it to a product. A second run finds the same image and changes nothing.
 #[derive(Clone, Copy, Debug)]
@@ -65,12 +70,9 @@ impl Job for ImportImage {
         }
     }
 
-    /// Nothing, because a job that waits for a slow host must not keep a rendering from starting. Slots and memory budgets bound it.
+    /// The job renders its image, so a worker claims only as many as it can render. The others stay in the backlog.
     fn weight() -> Weight {
-        Weight {
-            cpu_millis: 0,
-            memory_bytes: 0,
-        }
+        RENDER_WEIGHT
     }
 }
 

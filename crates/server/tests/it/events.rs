@@ -1,5 +1,6 @@
 //! Sources, webhooks and `image.import` in a running server.
 
+mod backlog;
 #[cfg(feature = "amqp")]
 mod brokers;
 mod downloads;

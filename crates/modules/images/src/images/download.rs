@@ -1,6 +1,11 @@
 //! Downloads of images by URL, with protection against server-side request forgery (SSRF).
+//!
+//! A process has a few download slots for each host. They rarely run out, because a worker claims only as many jobs as it can render. But
+//! while a slow host keeps its jobs waiting, the worker claims further ones, since a claim cannot tell which of them are for other hosts.
+//! Those that find no slot are snoozed until their *turn*. Each priority has its own sequence of turns, so an urgent job does not queue
+//! behind a bulk import.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::error::Error;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -9,17 +14,23 @@ use futures_util::{StreamExt as _, TryStreamExt as _};
 use reqwest::header::{ACCEPT, ACCEPT_ENCODING, LOCATION};
 use reqwest::{Client, Response, Url};
 use stanchion_http_client::{Refused, retry_after};
+use stanchion_jobs::Priority;
 use stanchion_kernel::Uuid;
 use stanchion_shop::ShopError::{self, BadUrl, Download, HostPaused};
 use tokio::sync::OnceCell;
 
+use super::Images;
 use super::memory::Locks;
-use super::{Images, Upload};
+use super::upload::SavedFile;
 
 const MAX_REDIRECTS: usize = 5;
 const SLOTS_PER_HOST: usize = 4;
 /// Time between the turns of jobs that found no slot. It bounds the cost of a large backlog, which would otherwise be polled.
 const PACE: Duration = Duration::from_millis(50);
+/// Longest wait for a slot, which a worker with more cores than slots needs even for a fast host. It is also the shortest snooze.
+const SLOT_WAIT: Duration = Duration::from_secs(1);
+/// Time that a snoozed job may need to be claimed after its turn has come.
+const TURN_GRACE: Duration = Duration::from_secs(2);
 /// Time for which further failures with the same host and cause are not logged.
 const LOG_INTERVAL: Duration = Duration::from_hours(1);
 /// Largest number of failures that are logged within this time.
@@ -65,53 +76,103 @@ impl Downloads {
     }
 }
 
-/// For each purpose and host, a counter of its slots in use, and the last turn that was given out.
-type Hosts = HashMap<(&'static str, Option<String>), (Slot, Duration)>;
+/// The hosts in use for each purpose. `None` has the turns of the jobs that found all slots of the process taken.
+type Hosts = HashMap<(&'static str, Option<String>), Host>;
 
 /// Permit for one download. Its reference count is the number of permits of its host, plus one.
 pub(super) type Slot = Arc<()>;
 
+/// The downloads from one host, and the jobs that wait for it.
+#[derive(Debug, Default)]
+struct Host {
+    slot: Slot,
+    /// Last turn that was given to each priority.
+    turns: BTreeMap<Priority, Duration>,
+}
+
+impl Host {
+    fn used(&self) -> usize {
+        Arc::strong_count(&self.slot) - 1
+    }
+
+    /// Returns the number of slots that a job must leave free: one if a more urgent job waits for its turn.
+    fn reserved(&self, priority: Priority) -> usize {
+        usize::from(self.turns.keys().any(|waiting| *waiting < priority))
+    }
+
+    fn next_turn(&mut self, priority: Priority, earliest: Duration) -> Duration {
+        let turn = self.turns.entry(priority).or_default();
+        *turn = earliest.max(*turn + PACE);
+        *turn
+    }
+}
+
 impl Images {
     /// Takes a slot for the host of `url`. Each `purpose` has its own, so that the jobs of an import do not lock out requests.
-    pub(crate) fn slot(&self, purpose: &'static str, url: &str) -> Result<Slot, ShopError> {
+    pub(crate) async fn slot(
+        &self,
+        purpose: &'static str,
+        url: &str,
+        priority: Priority,
+    ) -> Result<Slot, ShopError> {
         let url = Url::parse(url).ok();
         let host = url.as_ref().and_then(Url::host_str).unwrap_or_default();
+        let deadline = self.store.clock().monotonic() + SLOT_WAIT;
+        loop {
+            if let Some(slot) = self.try_slot(purpose, host, priority, deadline)? {
+                return Ok(slot);
+            }
+            tokio::time::sleep(PACE).await;
+        }
+    }
+
+    /// Returns `None` if the caller should wait for a slot, which it does until `deadline` unless others have already waited in vain.
+    fn try_slot(
+        &self,
+        purpose: &'static str,
+        name: &str,
+        priority: Priority,
+        deadline: Duration,
+    ) -> Result<Option<Slot>, ShopError> {
         let now = self.store.clock().monotonic();
         let total = self.settings.download_slots;
         let hosts = self.downloads.hosts.lock();
         let mut hosts = hosts.unwrap_or_else(PoisonError::into_inner);
-        let used = |slot: &Slot| Arc::strong_count(slot) - 1;
-        hosts.retain(|_, (slot, turn)| used(slot) > 0 || *turn > now);
-        if let Some(end) = self.downloads.paused_until(host, now) {
+        hosts.retain(|_, host| {
+            host.turns.retain(|_, turn| *turn + TURN_GRACE > now);
+            host.used() > 0 || !host.turns.is_empty()
+        });
+        if let Some(end) = self.downloads.paused_until(name, now) {
             // The turns begin after the pause, so that the waiting jobs do not all return at once.
-            let (_, turn) = hosts.entry((purpose, Some(host.to_owned()))).or_default();
-            *turn = end.max(*turn + PACE);
+            let host = hosts.entry((purpose, Some(name.to_owned()))).or_default();
+            let turn = host.next_turn(priority, end);
             return Err(HostPaused(turn.saturating_sub(now)));
         }
-        // Without any free slot, all hosts share one sequence of turns.
         let own = hosts.iter().filter(|(key, _)| key.0 == purpose);
-        let is_full = own.map(|(_, (slot, _))| used(slot)).sum::<usize>() >= total;
-        let host = (!is_full).then(|| host.to_owned());
-        let (slot, turn) = hosts.entry((purpose, host)).or_default();
-        if !is_full && used(slot) < SLOTS_PER_HOST.min(total.div_ceil(2)) {
-            return Ok(Arc::clone(slot));
+        let used: usize = own.map(|(_, host)| host.used()).sum();
+        let reserved = hosts.entry((purpose, None)).or_default().reserved(priority);
+        let is_full = used + reserved >= total;
+        // Without any free slot, all hosts share their turns.
+        let name = (!is_full).then(|| name.to_owned());
+        let host = hosts.entry((purpose, name)).or_default();
+        let limit = SLOTS_PER_HOST.min(total.div_ceil(2));
+        if !is_full && host.used() + host.reserved(priority) < limit {
+            return Ok(Some(Arc::clone(&host.slot)));
         }
-        *turn = now.max(*turn) + PACE;
+        if now < deadline && !host.turns.contains_key(&priority) {
+            return Ok(None);
+        }
+        let turn = host.next_turn(priority, now + SLOT_WAIT);
         Err(ShopError::HostBusy(turn.saturating_sub(now)))
     }
 
-    /// Like [`Images::receive`], for the file at `url`. The caller holds a slot. Errors contain neither credentials nor the query.
-    pub(crate) async fn download(
-        &self,
-        sender: &str,
-        product: Uuid,
-        url: &str,
-    ) -> Result<Upload, ShopError> {
+    /// Saves the file at `url` for [`Images::accept`]. The caller holds a slot. Errors contain neither credentials nor the query.
+    pub(crate) async fn download(&self, product: Uuid, url: &str) -> Result<SavedFile, ShopError> {
         self.cache.require_writable(product).await?;
         let url = Url::parse(url).map_err(|why| BadUrl(format!("the URL is invalid: {why}")))?;
         let response = self.get(url.clone()).await?;
         let bytes = response.bytes_stream().map_err(|why| failed(&url, why));
-        self.receive(sender, product, bytes.boxed()).await
+        self.save(bytes.boxed()).await
     }
 
     /// Logs the failed download of a job, once for each host and cause, because an import can have a million URLs of one host.

@@ -6,7 +6,7 @@ use stanchion_jobs_api::image_import::{ImportArgs, ImportFile, is_ignored};
 use stanchion_kernel::Uuid;
 use stanchion_shop::ShopError;
 
-use super::Images;
+use super::{Images, source_of};
 
 impl Images {
     pub(super) async fn import(&self, args: ImportArgs, context: &Context) -> Result<(), Failure> {
@@ -34,7 +34,7 @@ impl Images {
         let variant = &found.variant;
         match file {
             ImportFile::Key(key) => self.import_file(variant, &key, &edit, context).await,
-            ImportFile::Url(url) => self.import_url(variant, &url, &edit).await,
+            ImportFile::Url(url) => self.import_url(variant, &url, &edit, context).await,
         }
     }
 
@@ -43,11 +43,13 @@ impl Images {
         variant: &Variant,
         url: &str,
         edit: &ImageEdit,
+        context: &Context,
     ) -> Result<(), Failure> {
         let product = variant.product_id;
-        let (_guard, rendered) = match self.known(url).await? {
-            (guard, Some(known)) => (guard, known),
-            (guard, None) => (guard, self.store_url(product, url).await?),
+        let (slot, _lock) = self.take_turn(url, context).await?;
+        let rendered = match self.find_rendered(&source_of(url)).await? {
+            Some(known) => known,
+            None => self.store_url(product, url, slot, context).await?,
         };
         let add = async {
             let mut tx = self.store.begin().await?;

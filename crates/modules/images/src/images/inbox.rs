@@ -52,7 +52,6 @@ impl Images {
             let reason = "this worker has no `media.inbox`: set it";
             return Err(Failure::Error(reason.into()));
         };
-        let _slot = self.slot("inbox", "").map_err(failure)?;
         let product = variant.product_id;
         let before = self.catalog.stored_images(product).await?;
         let bytes = match inbox.read(key).await {

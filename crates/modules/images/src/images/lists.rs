@@ -12,7 +12,7 @@ use stanchion_catalog::{
     CatalogError, ImageEdit, ImageList, ImagePatch, ImportedImages, LockedImages,
 };
 use stanchion_jobs::{
-    Failure, Job, JobId, Jobs, JobsError, MAX_BULK, NewJob, Policy, State, Weight,
+    Context, Failure, Job, JobId, Jobs, JobsError, MAX_BULK, NewJob, Policy, State, Weight,
 };
 use stanchion_jobs_api::image_import::{IMPORT_QUEUE, ImportImage};
 use stanchion_kernel::Uuid;
@@ -191,15 +191,20 @@ impl Job for DownloadImage {
 }
 
 impl Images {
-    pub(super) async fn download_listed(&self, args: DownloadArgs) -> Result<(), Failure> {
+    pub(super) async fn download_listed(
+        &self,
+        args: DownloadArgs,
+        context: &Context,
+    ) -> Result<(), Failure> {
         let product = args.product;
         let url = args.url.unwrap_or_default();
         let source = source_of(&url);
-        let (_guard, known) = self.known(&url).await?;
+        let (slot, _lock) = self.take_turn(&url, context).await?;
+        let known = self.find_rendered(&source).await?;
         // The list is applied before the download, so that a broken URL does not hold up its other changes.
         let was_lacking = self.apply_list(product, &source, known.as_ref()).await;
         if was_lacking.map_err(failure)? && known.is_none() {
-            let rendered = self.store_url(product, &url).await?;
+            let rendered = self.store_url(product, &url, slot, context).await?;
             let applied = self.apply_list(product, &source, Some(&rendered)).await;
             applied.map_err(failure)?;
         }

@@ -9,7 +9,7 @@ use stanchion_jobs::{
     Context, Failure, Handlers, InputHash, Invalid, Job, JobId, Jobs, JobsError, NewJob, Policy,
     Priority, Traceparent, Weight,
 };
-use stanchion_jobs_api::image_import::ImportImage;
+use stanchion_jobs_api::image_import::{ImportImage, RENDER_WEIGHT};
 use stanchion_kernel::Uuid;
 use stanchion_media::{ContentHash, Encoding, Key, RenderTask};
 use stanchion_store::objects::{ObjectKey, Objects, ObjectsError, Wanted};
@@ -26,8 +26,6 @@ pub const QUEUE: &str = "renditions";
 pub(super) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(90);
 /// Priority of all encodings after the first one.
 const LOW_PRIORITY: u8 = 7;
-/// Memory that a worker plans for an image before it knows its size.
-pub(super) const USUAL_MEMORY_BYTES: u64 = 450_000_000;
 
 /// Job that renders an image in one encoding.
 #[derive(Clone, Copy, Debug)]
@@ -63,10 +61,7 @@ impl Job for RenderImage {
     }
 
     fn weight() -> Weight {
-        Weight {
-            cpu_millis: 1_000,
-            memory_bytes: USUAL_MEMORY_BYTES,
-        }
+        RENDER_WEIGHT
     }
 
     fn input(args: &RenderArgs) -> Option<InputHash> {
@@ -95,9 +90,14 @@ impl Images {
             async move { images.import(args, &context).await.map_err(outage::detect) }
         })?;
         let images = self.clone();
-        let handlers = handlers.with::<DownloadImage>(move |args, _: Context| {
+        let handlers = handlers.with::<DownloadImage>(move |args, context: Context| {
             let images = images.clone();
-            async move { images.download_listed(args).await.map_err(outage::detect) }
+            async move {
+                images
+                    .download_listed(args, &context)
+                    .await
+                    .map_err(outage::detect)
+            }
         })?;
         let images = self.clone();
         handlers.with::<RenderImage>(move |args: RenderArgs, context: Context| {

@@ -1,23 +1,30 @@
 //! Images that are rendered before they are added to a product, as downloads and files from the inbox are.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use bytes::Bytes;
 use stanchion_catalog::{CatalogError, ImageState::Ready, LockedImages, Original, Rendition};
-use stanchion_jobs::Failure;
-use stanchion_jobs_api::image_import::IMPORT_QUEUE;
+use stanchion_jobs::{Context, Failure};
+use stanchion_jobs_api::image_import::{IMPORT_QUEUE, RENDER_WEIGHT};
 use stanchion_kernel::Uuid;
 use stanchion_media::{ContentHash, Encoding, Extent, Key, RenderTask};
 use stanchion_shop::ShopError;
 use stanchion_store::Tx;
 use stanchion_store::objects::Objects;
+use tokio::sync::OwnedMutexGuard;
 
+use super::download::Slot;
 use super::import::failure;
 use super::lists::source_of;
-use super::render::{USUAL_MEMORY_BYTES, published};
+use super::render::published;
 use super::sandbox::{self, ORIGINAL};
 use super::upload::describe;
 use super::{Images, Upload, object_key};
+
+/// Time after which a job that waits for a host lets its worker start other jobs. Without this delay, a worker would claim jobs for all
+/// its download slots at once, and an urgent job would wait until they are rendered.
+const SLOW_DOWNLOAD: Duration = Duration::from_millis(250);
 
 /// An image whose files are all in the object store.
 pub struct Rendered {
@@ -95,12 +102,17 @@ impl Images {
         Ok(image.id)
     }
 
-    /// Finds the image from `url` in any product. Keep the guard until the image is added: it is the slot and the lock of the URL.
-    pub(super) async fn known(&self, url: &str) -> Result<(impl Send, Option<Rendered>), Failure> {
-        let slot = self.slot(IMPORT_QUEUE, url).map_err(failure)?;
-        let source = source_of(url);
-        let guard = (slot, self.downloads.sources.lock(&source).await);
-        Ok((guard, self.find_rendered(&source).await?))
+    /// Takes a download slot for a job, and locks its URL. Keep the lock until the image is added.
+    pub(super) async fn take_turn(
+        &self,
+        url: &str,
+        context: &Context,
+    ) -> Result<(Slot, OwnedMutexGuard<()>), Failure> {
+        let priority = context.claimed().priority;
+        let slot = self.slot(IMPORT_QUEUE, url, priority).await;
+        let slot = slot.map_err(failure)?;
+        let lock = wait_for_host(context, self.downloads.sources.lock(&source_of(url))).await;
+        Ok((slot, lock))
     }
 
     /// Finds a ready image with this source in any product.
@@ -112,9 +124,20 @@ impl Images {
         }))
     }
 
-    /// Downloads an image for `product`, and stores it with its renditions.
-    pub(super) async fn store_url(&self, product: Uuid, url: &str) -> Result<Rendered, Failure> {
-        let upload = self.download(IMPORT_QUEUE, product, url).await;
+    /// Downloads an image for `product`, and stores it with its renditions. The slot is free again before the image is decoded.
+    pub(super) async fn store_url(
+        &self,
+        product: Uuid,
+        url: &str,
+        slot: Slot,
+        context: &Context,
+    ) -> Result<Rendered, Failure> {
+        let file = wait_for_host(context, self.download(product, url)).await;
+        drop(slot);
+        let upload = match file {
+            Ok(file) => self.accept(IMPORT_QUEUE, file).await,
+            Err(error) => Err(error),
+        };
         let upload = upload.inspect_err(|error| self.log_failure(url, error));
         let upload = upload.map_err(|error| match error {
             // The other jobs of the host go first. Otherwise one URL that always asks for a pause would keep all of them waiting.
@@ -148,8 +171,8 @@ impl Images {
                 encoding,
                 recipe,
             };
-            // The worker has planned nothing for this job, so the reservation also bounds the number of processes.
-            let needed = upload.probed.memory_bytes.max(USUAL_MEMORY_BYTES);
+            // Several slow downloads can end together, so the reservation also bounds the number of processes.
+            let needed = upload.probed.memory_bytes.max(RENDER_WEIGHT.memory_bytes);
             let reserved = self.renderings.reserve(IMPORT_QUEUE, needed).await;
             let render = sandbox::render(&self.settings, &task, directory);
             let files = self.measured(encoding, render).await?;
@@ -196,5 +219,14 @@ impl Images {
             original: described,
             renditions,
         })
+    }
+}
+
+/// Waits for a download. If it is slow, the worker renders other images in the meantime.
+async fn wait_for_host<T>(context: &Context, download: impl Future<Output = T>) -> T {
+    let mut download = pin!(download);
+    match tokio::time::timeout(SLOW_DOWNLOAD, &mut download).await {
+        Ok(result) => result,
+        Err(_elapsed) => context.without_weight(download).await,
     }
 }

@@ -32,6 +32,13 @@ pub struct Upload {
     pub(super) probed: ImageInfo,
 }
 
+/// A file in the working directory that has not been checked yet. It is deleted on drop.
+pub(crate) struct SavedFile {
+    directory: TempDir,
+    hash: ContentHash,
+    bytes: u64,
+}
+
 /// Describes an original that has no source.
 pub(super) fn describe(hash: ContentHash, bytes: u64, probed: &ImageInfo) -> Original {
     Original {
@@ -55,10 +62,19 @@ impl Images {
         &self,
         sender: &str,
         product: Uuid,
-        mut bytes: BoxStream<'_, Result<Bytes, E>>,
+        bytes: BoxStream<'_, Result<Bytes, E>>,
     ) -> Result<Upload, E> {
         // Checked first, so that a client with a wrong id does not have to send the whole file.
         self.cache.require_writable(product).await?;
+        let file = self.save(bytes).await?;
+        Ok(self.accept(sender, file).await?)
+    }
+
+    /// Writes a file to the working directory, and checks only its size and its header.
+    pub(super) async fn save<E: From<ShopError>>(
+        &self,
+        mut bytes: BoxStream<'_, Result<Bytes, E>>,
+    ) -> Result<SavedFile, E> {
         let pipeline = &self.settings.pipeline;
         let (mut file, directory) = self.create_file().await.map_err(ShopError::from)?;
         let mut hasher = Hasher::default();
@@ -83,14 +99,27 @@ impl Images {
             file.write_all(&chunk).await.map_err(ShopError::from)?;
         }
         file.flush().await.map_err(ShopError::from)?;
-        let hash = hasher.finish();
-        let probed = self.check(sender, directory.path(), hash, length).await?;
+        Ok(SavedFile {
+            directory,
+            hash: hasher.finish(),
+            bytes: length,
+        })
+    }
+
+    /// Checks that a file is an acceptable image.
+    pub(crate) async fn accept(&self, sender: &str, file: SavedFile) -> Result<Upload, ShopError> {
+        let SavedFile {
+            directory,
+            hash,
+            bytes,
+        } = file;
+        let probed = self.check(sender, directory.path(), hash, bytes).await?;
         Ok(Upload {
             edit: ImageEdit::default(),
             variant: None,
             directory,
             hash,
-            bytes: length,
+            bytes,
             probed,
         })
     }

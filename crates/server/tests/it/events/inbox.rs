@@ -12,12 +12,14 @@ use stanchion_testkit::{assert_contains, eventually, id_of, patiently};
 use crate::deployment::Deployment;
 use crate::process::DEADLINE;
 
-/// With the long timeouts, a busy machine repeats no job.
+/// Four jobs run at once. With the long timeouts, a busy machine repeats no job.
 const CONFIG: &str = "media.inbox = 'file:inbox'
 media.webp = false
 media.max_per_product = 5
 media.directory = 'work'
 jobs.concurrency = 8
+jobs.cpu_millis = 4000
+jobs.memory_mb = 2000
 jobs.lease_ms = 60000";
 
 /// The directory of one variant in the inbox.

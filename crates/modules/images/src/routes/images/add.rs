@@ -12,7 +12,7 @@ use futures_util::StreamExt as _;
 use metrics::counter;
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{ImageEdit, ImagePatch};
-use stanchion_jobs::Traceparent;
+use stanchion_jobs::{Priority, Traceparent};
 use stanchion_kernel::Uuid;
 use stanchion_shop::extract::{ActionKey, ProductRef};
 use stanchion_shop::form::{FileBytes, Form, too_large};
@@ -187,9 +187,9 @@ async fn receive(
         let body = Body::from_stream(body.chunks());
         let json = body::read(headers, body, images.shop.host().http.body_limits()).await?;
         let ImageByUrl { url } = stanchion_web::json::parse(&json)?;
-        let _slot = images.slot("upload", &url)?;
-        let upload = images.download(&sender.key, product, &url).await?;
-        return Ok(vec![upload]);
+        let _slot = images.slot("upload", &url, Priority::NORMAL).await?;
+        let file = images.download(product, &url).await?;
+        return Ok(vec![images.accept(&sender.key, file).await?]);
     }
     if media_type(headers).0 != "multipart/form-data" {
         let mut bytes = image(headers, body, max_bytes)?;
