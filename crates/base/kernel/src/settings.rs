@@ -55,6 +55,8 @@ pub enum Kind {
     Boolean,
     /// An integer in this range.
     Integer(RangeInclusive<u64>),
+    /// A list of such integers.
+    Integers(RangeInclusive<u64>),
     /// One of these words.
     Choice(&'static [&'static str]),
     /// A list of these words.
@@ -90,6 +92,10 @@ impl fmt::Display for Kind {
             Self::Boolean => "true or false",
             Self::Integer(range) => {
                 return write!(f, "an integer from {} to {}", range.start(), range.end());
+            }
+            Self::Integers(range) => {
+                let (min, max) = (range.start(), range.end());
+                return write!(f, "a list of integers from {min} to {max}");
             }
             Self::Choice(words) => return write!(f, "one of {}", words.join(", ")),
             Self::Networks => "a list of IP networks, as in [\"10.0.0.0/8\"]",

@@ -17,7 +17,7 @@ pub struct ImageLimits {
     pub scans: u32,
     /// Segments, chunks without pixels, or extensions. Default: 10,000.
     pub parts: u32,
-    /// Memory for one rendering. Default: 1.3 GB, which is enough for any image of 50 megapixels with the default recipe.
+    /// Memory for one rendering. Default: 1.3 GB, which is enough for any image of 50 megapixels.
     pub memory_bytes: u64,
 }
 

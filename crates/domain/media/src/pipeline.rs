@@ -24,10 +24,24 @@ impl Pipeline {
     /// The reason for rejecting the image. [`MediaError::PrefixTooShort`] if the header is longer than the prefix, which is rare
     /// with [`PREFIX_BYTES`](crate::PREFIX_BYTES).
     pub fn probe(&self, bytes: &[u8], extent: Extent) -> Result<ImageInfo, MediaError> {
-        probe::probe(bytes, extent, &self.limits, &self.recipe)
+        Ok(self.fit(bytes, extent)?.0)
+    }
+
+    /// Probes an image, and returns the recipe with which it fits into the memory limit.
+    fn fit(&self, bytes: &[u8], extent: Extent) -> Result<(ImageInfo, Recipe), MediaError> {
+        let probe_with = |recipe: Recipe| {
+            let probed = probe::probe(bytes, extent, &self.limits, &recipe)?;
+            Ok((probed, recipe))
+        };
+        match probe_with(self.recipe.clone()) {
+            Err(MediaError::TooMuchMemory { .. }) => probe_with(self.recipe.narrowed()),
+            fitted => fitted,
+        }
     }
 
     /// Decodes an image once and returns all renditions in one encoding, the widest first.
+    ///
+    /// An image that would exceed the memory limit gets no rendition wider than the default recipe's. Larger widths thus reject no image.
     ///
     /// Call it in a separate process with limits for memory and time. The probe bounds both, but a decoder can have errors.
     ///
@@ -41,21 +55,20 @@ impl Pipeline {
         bytes: &[u8],
         encoding: Encoding,
     ) -> Result<Vec<EncodedRendition>, MediaError> {
-        let probed = self.probe(bytes, Extent::Whole)?;
-        let mut base = decode::decode(bytes, &probed, &self.recipe)?;
-        let mut renditions = self
-            .recipe
+        let (probed, recipe) = self.fit(bytes, Extent::Whole)?;
+        let mut base = decode::decode(bytes, &probed, &recipe)?;
+        let mut renditions = recipe
             .renditions(probed.upright(), encoding)
             .into_iter()
             .peekable();
         let mut rendered = Vec::new();
         while let Some(rendition) = renditions.next() {
             let raster = resize::resize(&base, rendition.size())?;
-            let bytes = encode::encode(&raster, encoding, &self.recipe)?;
+            let bytes = encode::encode(&raster, encoding, &recipe)?;
             rendered.push(EncodedRendition { rendition, bytes });
             // The next rendition is made from this one if it is wide enough, because resizing a smaller image is faster.
             let next = renditions.peek().map_or(u32::MAX, |next| next.width);
-            if rendition.width >= self.recipe.with_headroom(next) {
+            if rendition.width >= recipe.with_headroom(next) {
                 base = raster;
             }
         }

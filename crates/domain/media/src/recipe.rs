@@ -167,6 +167,15 @@ impl Recipe {
         widths.into_iter().map(rendition).collect()
     }
 
+    /// Returns this recipe with no width above the default's.
+    pub(crate) fn narrowed(&self) -> Self {
+        let limit = Self::default().largest();
+        Self {
+            widths: self.widths.iter().map(|&width| width.min(limit)).collect(),
+            ..self.clone()
+        }
+    }
+
     /// Returns the smallest width of the source for a rendition of this width.
     pub(crate) fn with_headroom(&self, width: u32) -> u32 {
         let wanted = u64::from(width) * u64::from(self.headroom_percent) / 100;

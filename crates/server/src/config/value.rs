@@ -11,6 +11,7 @@ pub(super) fn parse(text: &str, kind: &Kind) -> Value {
     let parsed = match kind {
         Kind::Boolean => text.parse().ok().map(Value::Boolean),
         Kind::Integer(_) => text.replace('_', "").parse().ok().map(Value::Integer),
+        Kind::Integers(_) if !text.starts_with('[') => format!("[{text}]").parse().ok(),
         _ if is_list(kind) => {
             if text.starts_with('[') {
                 text.parse().ok()
@@ -26,10 +27,18 @@ pub(super) fn parse(text: &str, kind: &Kind) -> Value {
 }
 
 fn is_list(kind: &Kind) -> bool {
-    use Kind::{Choices, Hosts, Networks, Origins, Secrets, Strings, Tables, Urls};
+    use Kind::{Choices, Hosts, Integers, Networks, Origins, Secrets, Strings, Tables, Urls};
     matches!(
         kind,
-        Choices(_) | Hosts | Networks | Origins | Secrets | Strings | Tables(_) | Urls(_)
+        Choices(_)
+            | Hosts
+            | Integers(_)
+            | Networks
+            | Origins
+            | Secrets
+            | Strings
+            | Tables(_)
+            | Urls(_)
     )
 }
 
@@ -39,6 +48,10 @@ pub(super) fn is_valid(value: &Value, kind: &Kind) -> bool {
         (Kind::Boolean, Value::Boolean(_)) => true,
         (Kind::Integer(range), Value::Integer(number)) => {
             u64::try_from(*number).is_ok_and(|number| range.contains(&number))
+        }
+        (Kind::Integers(range), Value::Array(items)) => {
+            let kind = Kind::Integer(range.clone());
+            items.iter().all(|item| is_valid(item, &kind))
         }
         (Kind::Tables(_), Value::Array(items)) => items.iter().all(Value::is_table),
         (_, Value::Array(items)) if is_list(kind) => {
@@ -67,7 +80,7 @@ fn is_valid_text(text: &str, kind: &Kind) -> bool {
             Kind::Hosts => text.rsplit_once(':').is_some_and(|(host, port)| {
                 is_host(host) && port.parse::<u16>().is_ok_and(|port| port > 0)
             }),
-            Kind::Boolean | Kind::Integer(_) | Kind::Tables(_) => false,
+            Kind::Boolean | Kind::Integer(_) | Kind::Integers(_) | Kind::Tables(_) => false,
         }
 }
 

@@ -166,6 +166,10 @@ fn the_error_for_an_invalid_value_contains_the_valid_values() {
     }
     for (text, expected) in [
         (
+            "[media]\nwidths = [600, 5000]",
+            "must be a list of integers from 16 to 4096",
+        ),
+        (
             "[database]\nmax_connections = 1",
             "is 1 but must be an integer from 2 to 1000",
         ),

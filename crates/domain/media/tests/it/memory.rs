@@ -10,10 +10,18 @@ use stanchion_testkit::{Process, assert_matches, small_or_large};
 use crate::samples::*;
 
 const IMAGE: &str = "STANCHION_MEDIA_TEST_IMAGE";
+const WIDTH: &str = "STANCHION_MEDIA_TEST_WIDTH";
 const PEAK: &str = "peak bytes: ";
 
 fn pipeline() -> Pipeline {
     with_codec(JpegCodec::Rust)
+}
+
+/// Returns the default pipeline with another largest width.
+fn with_width(width: u32) -> Pipeline {
+    let mut pipeline = pipeline();
+    pipeline.recipe.widths[0] = width;
+    pipeline
 }
 
 /// Returns the largest resident memory of this process so far.
@@ -33,15 +41,16 @@ fn a_child_process_renders_and_prints_its_peak() {
     let Some(path) = std::env::var_os(IMAGE) else {
         return;
     };
+    let pipeline = with_width(std::env::var(WIDTH).unwrap().parse().unwrap());
     let before = peak_bytes();
     let image = std::fs::read(path).unwrap();
     for encoding in Encoding::ALL {
-        pipeline().render(&image, encoding).unwrap();
+        pipeline.render(&image, encoding).unwrap();
     }
     writeln!(std::io::stdout(), "{PEAK}{}", peak_bytes() - before).unwrap();
 }
 
-fn measure(image: &Path) -> u64 {
+fn measure(image: &Path, width: u32) -> u64 {
     let child = Process::new(std::env::current_exe().unwrap())
         .args([
             "--exact",
@@ -49,6 +58,7 @@ fn measure(image: &Path) -> u64 {
             "--nocapture",
         ])
         .env(IMAGE, image)
+        .env(WIDTH, width.to_string())
         // The allocator returns freed memory at once, so that the peak contains no freed memory.
         .env("MALLOC_MMAP_THRESHOLD_", "65536")
         .start();
@@ -60,11 +70,16 @@ fn measure(image: &Path) -> u64 {
 }
 
 fn assert_peak(name: &str, image: &[u8], max_bytes: u64) -> f64 {
+    assert_peak_at(pipeline().recipe.widths[0], name, image, max_bytes)
+}
+
+fn assert_peak_at(width: u32, name: &str, image: &[u8], max_bytes: u64) -> f64 {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("image");
     std::fs::write(&path, image).unwrap();
-    let estimate = pipeline().probe(image, Extent::Whole).unwrap().memory_bytes;
-    let peak = measure(&path);
+    let probed = with_width(width).probe(image, Extent::Whole).unwrap();
+    let estimate = probed.memory_bytes;
+    let peak = measure(&path, width);
     eprintln!(
         "{name}: estimate {} MB, peak {} MB",
         estimate / 1_000_000,
@@ -93,6 +108,13 @@ fn no_format_needs_more_memory_than_the_probe_estimates() {
     );
     assert_peak("animated webp", &animated_webp(2000, 1500, 2), 130_000_000);
     assert_peak("gif", &gif(3000, 2000, 2), 100_000_000);
+}
+
+#[test]
+fn the_estimate_covers_wider_renditions() {
+    let width = small_or_large(2_400, 4_096);
+    let photo = jpeg(width * 3 / 2, width);
+    assert_peak_at(width, "wide", &photo, 450_000_000);
 }
 
 #[test]
@@ -201,6 +223,29 @@ fn every_size_up_to_50_megapixels_is_accepted() {
             assert!(probed.is_ok(), "{width}: {probed:?}");
         }
     }
+}
+
+#[test]
+fn larger_widths_raise_the_estimate_but_reject_no_image() {
+    let mut wide = with_width(4_096);
+    let estimate = |pipeline: &Pipeline, header: &[u8]| {
+        let probed = pipeline.probe(header, Extent::Prefix);
+        probed.unwrap().memory_bytes
+    };
+    let photo = &headers(6_000, 4_000)[0];
+    assert!((2 * estimate(&pipeline(), photo)..425_000_000).contains(&estimate(&wide, photo)));
+    for header in headers(4_096, 12_000) {
+        estimate(&wide, &header);
+    }
+
+    let image = jpeg(1_600, 400);
+    let widths = |pipeline: &Pipeline| -> Vec<u32> {
+        let files = pipeline.render(&image, Encoding::Jpeg).unwrap();
+        files.iter().map(|file| file.rendition.width).collect()
+    };
+    assert_eq!(widths(&wide), [1_600, 600, 200]);
+    wide.limits.memory_bytes = estimate(&pipeline(), &image);
+    assert_eq!(widths(&wide), [1_200, 600, 200]);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use stanchion_jobs::{
 };
 use stanchion_jobs_api::image_import::{ImportImage, RENDER_WEIGHT};
 use stanchion_kernel::Uuid;
-use stanchion_media::{ContentHash, Encoding, Key, RenderTask};
+use stanchion_media::{ContentHash, Encoding, Key, Pipeline, RenderTask};
 use stanchion_store::objects::{ObjectKey, Objects, ObjectsError, Wanted};
 use tokio::io::AsyncWriteExt as _;
 use tracing::Instrument as _;
@@ -168,14 +168,15 @@ impl Images {
 
     async fn render(&self, args: RenderArgs, context: &Context) -> Result<(), Failure> {
         let RenderArgs { image, task } = args;
-        // The recipe of the server. Otherwise a client with the scope for jobs could publish renditions of any size.
-        let task = RenderTask {
-            recipe: self.settings.pipeline.recipe.clone(),
-            ..task
-        };
         if !self.is_current(image, task.original).await? {
             return Ok(());
         }
+        // Not the job's recipe, with which a client that can enqueue jobs could publish renditions of any size.
+        let pipeline = self.pipeline_for(image, task.encoding).await?;
+        let task = RenderTask {
+            recipe: pipeline.recipe.clone(),
+            ..task
+        };
         let directory = tempfile::Builder::new()
             .prefix(RENDER_PREFIX)
             .tempdir_in(&self.settings.directory)?;
@@ -183,7 +184,7 @@ impl Images {
         fetch.instrument(tracing::info_span!("fetch")).await?;
         let render = async {
             // The process reports the errors of the probe.
-            let probed = check::probe(&self.settings.pipeline, directory.path()).await;
+            let probed = check::probe(&pipeline, directory.path()).await;
             let needed = probed.map_or(0, |probed| probed.memory_bytes);
             let _reserved = self.renderings.reserve("", needed).await;
             sandbox::render(&self.settings, &task, directory.path()).await
@@ -210,6 +211,28 @@ impl Images {
         };
         put.instrument(tracing::info_span!("put")).await?;
         self.publish(image, files, &task, context).await
+    }
+
+    /// Returns our settings for an encoding. A later one gets the widths of the JPEG renditions, whose worker may have had other settings.
+    /// A browser that chooses WebP would otherwise miss some sizes.
+    async fn pipeline_for(&self, image: Uuid, encoding: Encoding) -> Result<Pipeline, Failure> {
+        let mut pipeline = self.settings.pipeline.clone();
+        if encoding == Encoding::Jpeg {
+            return Ok(pipeline);
+        }
+        let product = self.catalog.product_of_image(image).await?;
+        let widths: Vec<u32> = product
+            .iter()
+            .flat_map(|product| &product.images)
+            .filter(|stored| stored.id == image)
+            .flat_map(|stored| &stored.renditions)
+            .filter(|rendition| rendition.format == format_name(Encoding::Jpeg))
+            .filter_map(|rendition| rendition.width.try_into().ok())
+            .collect();
+        if !widths.is_empty() {
+            pipeline.recipe.widths = widths;
+        }
+        Ok(pipeline)
     }
 
     /// Returns whether the image still exists.

@@ -52,6 +52,7 @@ impl ImageSettings {
             ..ImageLimits::default()
         };
         let recipe = Recipe {
+            widths: section.widths.clone(),
             jpeg_quality: section.jpeg_quality,
             webp_quality: section.webp_quality,
             ..Recipe::default()

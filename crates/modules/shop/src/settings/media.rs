@@ -39,6 +39,8 @@ section! {
         decode_uploads: bool = true, Boolean;
         /// Timeout for the process that renders an image. It limits the CPU time too.
         render_timeout_ms: u64 = 30_000, Integer(100..=3_600_000);
+        /// The widths of new images' renditions in pixels, 1 to 8 of them. A rendition is never wider than its original.
+        widths: Vec<u32> = Recipe::default().widths, Integers(16..=4_096);
         /// Whether renditions are created as WebP in addition to JPEG.
         webp: bool = true, Boolean;
         /// Quality of JPEG renditions.

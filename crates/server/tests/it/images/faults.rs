@@ -11,7 +11,7 @@ use stanchion_jobs::{LeaseId, Outcome, Priority, Settlement};
 use stanchion_testkit::{Process, S3, eventually, small_or_large};
 
 use super::client::{ImagesClient, image_id, in_cloud};
-use super::samples::empty_scans;
+use super::samples::{empty_scans, png};
 use crate::process::{DEADLINE, succeed};
 use crate::server::photo;
 
@@ -232,4 +232,26 @@ async fn a_job_cannot_render_another_original_or_size_or_a_deleted_image() {
     client.job_in_state(&narrow, "completed").await;
     let image = waiting[0]["args"]["image"].as_str().expect("an id");
     client.rendered(image, 6).await;
+}
+
+#[tokio::test]
+async fn a_worker_with_other_widths_completes_an_image_in_the_widths_that_it_has() {
+    let mut client = ImagesClient::with(|process| {
+        process
+            .env("STANCHION_MEDIA__WIDTHS", "100, 1400")
+            .env("STANCHION_MEDIA__WEBP", "false")
+    })
+    .await;
+    let product = client.product("A-1").await;
+    let taken = client.upload(&product, png(1_500, 30)).await;
+    client.rendered(image_id(&taken), 2).await;
+    let mut webp = client.job_of(&taken).await["args"].take();
+    webp["task"]["encoding"] = json!("webp");
+    client.server.stop().await;
+    enqueue(&client, &webp).await;
+    client.restart().await;
+    let image = client.rendered(image_id(&taken), 4).await;
+    let renditions = image["renditions"].as_array().expect("renditions");
+    let widths: Vec<_> = renditions.iter().map(|one| &one["width"]).collect();
+    assert_eq!(widths, [1_400, 100, 1_400, 100]);
 }
