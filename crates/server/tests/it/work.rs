@@ -22,7 +22,7 @@ pub(crate) async fn metrics_at(line: &str) -> String {
 }
 
 /// Returns the process ids of all workers that a supervisor has started.
-fn started(supervisor: &Running) -> Vec<u32> {
+pub(crate) fn started(supervisor: &Running) -> Vec<u32> {
     let log = supervisor.stderr();
     let lines = log
         .lines()

@@ -1,5 +1,6 @@
 //! Sources and webhooks on real brokers. A broker takes long to start, so each has one test with many cases.
 
+mod bulk;
 mod cases;
 mod faults;
 mod fixtures;
@@ -36,6 +37,12 @@ async fn rabbitmq_loses_nothing() {
 async fn rabbitmq_loses_nothing_on_sqlite() {
     let broker = &start(BrokerKind::RabbitMq).await;
     faults::run(broker, Deployment::on_sqlite, 3, async {}).await;
+}
+
+#[tokio::test]
+#[ignore = "needs RabbitMQ"]
+async fn rabbitmq_turns_a_bulk_of_files_into_images_through_all_faults() {
+    bulk::run(&start(BrokerKind::RabbitMq).await).await;
 }
 
 #[tokio::test]
