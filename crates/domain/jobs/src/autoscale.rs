@@ -9,13 +9,15 @@
 //!   and a demand that varies around an integer does not start and stop the same worker again and again.
 //! * **Running jobs keep their workers.** Long jobs add nothing to the demand once all of them run, but stopping their workers
 //!   would interrupt them.
+//! * **Idle queues need no worker.** The average arrival rate never reaches 0, so it is ignored once the queues have been unused
+//!   for a while.
 //! * **A queue with a rate** needs no more than `rate·S`, however long its backlog is. Further workers would wait for tokens.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::load::{Load, QueueLoads};
-use crate::model::QueueName;
+use crate::model::{QueueName, Rate};
 
 /// Settings of an [`Autoscaler`].
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -28,7 +30,7 @@ pub struct Rules {
     pub slots: u32,
     /// Time in which a backlog is to be drained.
     pub drain: Duration,
-    /// Time constant of the average arrival rate and run time.
+    /// Time constant of the average arrival rate and run time. Queues that have been unused for this time need no worker.
     pub smoothing: Duration,
     /// Time for which the demand must have been lower before workers are stopped.
     pub scale_down_after: Duration,
@@ -58,14 +60,23 @@ impl Default for Rules {
 pub struct Autoscaler {
     rules: Rules,
     measured_at: Option<Duration>,
+    /// Time of the last measurement in which a job arrived, waited or ran.
+    used_at: Option<Duration>,
     arrivals: ArrivalRate,
     /// Arrivals of the queues with a rate, which are not part of `arrivals`.
     rated_arrivals: BTreeMap<QueueName, ArrivalRate>,
     service: RunTime,
     /// Recent lower bounds with their times. An entry is removed when a later bound is as high.
     lower_bounds: VecDeque<(Duration, u32)>,
-    need: f64,
+    demand: f64,
     workers: u32,
+}
+
+/// Load of a queue with a rate.
+struct RatedLoad<'a> {
+    queue: &'a QueueName,
+    rate: Rate,
+    load: Load,
 }
 
 /// Weight that a value keeps after `age`, from 1 down to 0.
@@ -88,6 +99,9 @@ const BY_CHANCE: f64 = 3.0;
 
 impl ArrivalRate {
     fn add(&mut self, arrived: u64, over: Duration, smoothing: Duration) {
+        if over.is_zero() {
+            return;
+        }
         let over_s = over.as_secs_f64();
         let jobs: f64 = self.recent.iter().map(|(jobs, _)| *jobs as f64).sum();
         let time: Duration = self.recent.iter().map(|(_, over)| *over).sum();
@@ -150,6 +164,7 @@ impl Autoscaler {
                 ..rules
             },
             measured_at: None,
+            used_at: None,
             arrivals: ArrivalRate::default(),
             rated_arrivals: BTreeMap::new(),
             service: RunTime {
@@ -157,7 +172,7 @@ impl Autoscaler {
                 jobs: ASSUMED_JOBS,
             },
             lower_bounds: VecDeque::new(),
-            need: 0.0,
+            demand: 0.0,
             workers: rules.min,
         }
     }
@@ -168,67 +183,90 @@ impl Autoscaler {
         self.workers
     }
 
-    /// Returns the number of jobs that have to run at the same time, as of the last measurement.
+    /// Returns the number of jobs that have to run at the same time, as of the last measurement. It is at least the number of running
+    /// jobs, and at least 1 if a job is parked.
     #[must_use]
-    pub fn need(&self) -> f64 {
-        self.need
+    pub fn demand(&self) -> f64 {
+        self.demand
     }
 
     /// Adds the load since the previous measurement and returns the number of workers. `at` is monotonic; a measurement that is
     /// older than the previous one is ignored.
     pub fn observe(&mut self, at: Duration, load: &Load) -> u32 {
-        self.observe_with(at, load, 0.0)
+        self.observe_with(at, load, &[])
     }
 
     /// Like [`Autoscaler::observe`], for these queues of a measurement or for all, and with regard to their rates.
     pub fn observe_queues(&mut self, loads: &QueueLoads, queues: Option<&[QueueName]>) -> u32 {
-        let mut load = queues.map_or_else(|| loads.all(), |queues| loads.of(queues));
-        let over = loads
-            .at
-            .saturating_sub(self.measured_at.unwrap_or(loads.at));
+        let is_served = |queue: &QueueName| queues.is_none_or(|queues| queues.contains(queue));
+        let unrated: Load = loads
+            .queues
+            .iter()
+            .filter(|(queue, _)| is_served(queue) && !loads.rates.contains_key(*queue))
+            .map(|(_, load)| *load)
+            .sum();
+        let rated: Vec<RatedLoad<'_>> = loads
+            .rates
+            .iter()
+            .filter(|(queue, _)| is_served(queue))
+            .map(|(queue, rate)| RatedLoad {
+                queue,
+                rate: *rate,
+                load: loads.queues.get(queue).copied().unwrap_or_default(),
+            })
+            .collect();
         self.rated_arrivals
             .retain(|queue, _| loads.rates.contains_key(queue));
-        let mut rated_per_s = 0.0;
-        for (queue, rate) in &loads.rates {
-            if queues.is_some_and(|queues| !queues.contains(queue)) {
-                continue;
-            }
-            let own = loads.queues.get(queue).copied().unwrap_or_default();
-            load.arrived -= own.arrived;
-            load.backlog -= own.backlog;
-            let arrivals = self.rated_arrivals.entry(queue.clone()).or_default();
-            if !over.is_zero() {
-                arrivals.add(own.arrived, over, self.rules.smoothing);
-            }
-            // The demand for jobs of one second is the number of jobs per second.
-            let wanted_per_s = need(arrivals.per_s, 1.0, own.backlog, self.rules.drain);
-            rated_per_s += wanted_per_s.min(rate.per_second());
-        }
-        self.observe_with(loads.at, &load, rated_per_s)
+        self.observe_with(loads.at, &unrated, &rated)
     }
 
-    /// `rated_per_s` is the number of jobs that queues with a rate start per second. `load` lacks their arrivals and their backlog.
-    fn observe_with(&mut self, at: Duration, load: &Load, rated_per_s: f64) -> u32 {
+    /// `unrated` is the total load of the queues without a rate.
+    fn observe_with(&mut self, at: Duration, unrated: &Load, rated: &[RatedLoad<'_>]) -> u32 {
         let previous = *self.measured_at.get_or_insert(at);
         let Some(over) = at.checked_sub(previous) else {
             return self.workers;
         };
         self.measured_at = Some(at);
-        let smoothing = self.rules.smoothing;
-        if !over.is_zero() {
-            self.arrivals.add(load.arrived, over, smoothing);
-        }
-        self.service.add(load, over, smoothing * SERVICE_SMOOTHING);
-        let per_s = self.arrivals.per_s + rated_per_s;
+        let Rules {
+            drain, smoothing, ..
+        } = self.rules;
+        let total: Load = rated.iter().map(|rated| rated.load).chain([*unrated]).sum();
+        self.service
+            .add(&total, over, smoothing * SERVICE_SMOOTHING);
         let service_s = self.service.mean_s();
-        self.need = need(per_s, service_s, load.backlog, self.rules.drain);
-        let bound = self.workers_for(self.need * (1.0 + self.rules.headroom));
+        self.arrivals.add(unrated.arrived, over, smoothing);
+        let mut needed = need(self.arrivals.per_s, service_s, unrated.backlog, drain);
+        for RatedLoad { queue, rate, load } in rated {
+            let arrivals = self.rated_arrivals.entry((*queue).clone()).or_default();
+            arrivals.add(load.arrived, over, smoothing);
+            let without_rate = need(arrivals.per_s, service_s, load.backlog, drain);
+            needed += without_rate.min(rate.per_second() * service_s);
+        }
+        if !self.observe_use(at, &total) {
+            needed = 0.0;
+        }
+        self.adjust(at, needed, &total)
+    }
+
+    /// Notes whether a job has arrived, waited or run, and returns whether one has done so within the smoothing time.
+    fn observe_use(&mut self, at: Duration, load: &Load) -> bool {
+        if load.arrived > 0 || load.backlog > 0 || load.in_flight > 0 {
+            self.used_at = Some(at);
+        }
+        self.used_at
+            .is_some_and(|used_at| at.saturating_sub(used_at) < self.rules.smoothing)
+    }
+
+    /// Sets the demand and the number of workers. `needed` is the result of the formula.
+    fn adjust(&mut self, at: Duration, needed: f64, load: &Load) -> u32 {
+        let for_parked = u32::from(load.parked > 0);
+        self.demand = needed.max(load.in_flight as f64).max(for_parked.into());
+        let bound = self.workers_for(needed * (1.0 + self.rules.headroom));
         let bound = self.highest_lower_bound(at, bound);
         // Running jobs keep the workers that they run on, but start none.
         let busy = self.workers_for(load.in_flight as f64);
         let kept = self.workers.min(bound.max(busy));
-        let for_parked = u32::from(load.parked > 0);
-        self.workers = self.workers_for(self.need).max(kept).max(for_parked);
+        self.workers = self.workers_for(needed).max(kept).max(for_parked);
         self.workers
     }
 

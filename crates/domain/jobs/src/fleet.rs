@@ -29,7 +29,7 @@ use crate::backend::JobStore;
 use crate::error::JobsError;
 use crate::load::LoadMonitor;
 use crate::model::{QueueName, Worker};
-use crate::observe;
+use crate::observe::{self, log_failure};
 use spawner::Spawner;
 use supervisor::Supervisor;
 use table::Table;
@@ -209,13 +209,11 @@ async fn follow_load(
     wanted: &watch::Sender<u32>,
 ) {
     loop {
-        let measured = async {
-            // Without workers, no other process may search for these jobs.
-            job_store.requeue_skipped(MAX_SKIPPED).await?;
-            job_store.sweep(MAX_SKIPPED).await?;
-            monitor.measure().await
-        };
-        match measured.await {
+        // Without workers, no other process may search for these jobs. If that fails, the other jobs still need their workers.
+        let requeued = job_store.requeue_skipped(MAX_SKIPPED).await;
+        log_failure("requeue_skipped", requeued);
+        log_failure("admit", job_store.sweep(MAX_SKIPPED).await);
+        match monitor.measure().await {
             Ok(loads) => {
                 let workers = autoscaler.observe_queues(&loads, Some(&config.queues));
                 wanted.send_if_modified(|now| std::mem::replace(now, workers) != workers);

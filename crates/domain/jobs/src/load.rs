@@ -60,24 +60,6 @@ pub struct QueueLoads {
     pub rates: BTreeMap<QueueName, Rate>,
 }
 
-impl QueueLoads {
-    /// Returns the total load of all queues.
-    #[must_use]
-    pub fn all(&self) -> Load {
-        self.queues.values().copied().sum()
-    }
-
-    /// Returns the total load of some queues.
-    #[must_use]
-    pub fn of(&self, queues: &[QueueName]) -> Load {
-        queues
-            .iter()
-            .filter_map(|queue| self.queues.get(queue))
-            .copied()
-            .sum()
-    }
-}
-
 /// Measures the load repeatedly.
 #[derive(Debug)]
 pub struct LoadMonitor {
@@ -233,17 +215,5 @@ mod tests {
     fn a_queue_that_shrank_has_no_arrivals() {
         let loads = tally(Some(&previous(&[("a", 10)])), &[figures("a", 2, 0)], &[]);
         assert_eq!(loads[&queue("a")].arrived, 0);
-    }
-
-    #[test]
-    fn the_load_of_some_queues_leaves_out_the_others() {
-        let queues = tally(None, &[figures("a", 1, 0), figures("b", 2, 0)], &[]);
-        let at = Duration::ZERO;
-        let rates = BTreeMap::new();
-        let loads = QueueLoads { at, queues, rates };
-        assert_eq!(loads.of(&[queue("b")]).backlog, 2);
-        assert_eq!(loads.of(&[queue("c")]).backlog, 0);
-        assert_eq!(loads.of(&[]).backlog, 0);
-        assert_eq!(loads.all().backlog, 3);
     }
 }

@@ -5,6 +5,7 @@ use std::sync::{Arc, LazyLock, PoisonError, RwLock};
 use std::time::Duration;
 
 use metrics::{counter, gauge, histogram};
+use stanchion_store::StoreError;
 
 use crate::backend::{QueueDepth, Rescued};
 use crate::fleet::Workers;
@@ -56,6 +57,15 @@ pub(crate) fn worker() {
 /// `stanchion_jobs_failures_total`: failed database calls by name, and `grace` for workers whose jobs outlived the grace period.
 pub(crate) fn failed(call: &'static str) {
     counter!("stanchion_jobs_failures_total", "call" => call).increment(1);
+}
+
+/// Counts and logs the failure of a maintenance task.
+pub(crate) fn log_failure<T>(task: &'static str, result: Result<T, StoreError>) -> Option<T> {
+    let result = result.inspect_err(|error| {
+        failed(task);
+        tracing::warn!(%error, task, "queue maintenance failed");
+    });
+    result.ok()
 }
 
 /// `stanchion_jobs_claim_seconds` and `stanchion_jobs_claim_jobs`: duration of a claim and number of its jobs;

@@ -7,16 +7,13 @@ use std::time::Duration;
 use stanchion_jobs::QueueName;
 use stanchion_jobs::autoscale::{Autoscaler, Rules};
 use stanchion_jobs::backend::JobStore;
-use stanchion_jobs::load::{Load, LoadMonitor, QueueLoads};
+use stanchion_jobs::load::{LoadMonitor, QueueLoads};
 use stanchion_kernel::Clock;
 use stanchion_store::StoreError;
 use tokio::sync::Mutex;
 
 /// Minimum time between two measurements of the load.
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
-/// Time without a job after which a queue needs no worker. Each request to `/v1/queues` can cause a measurement, so a single
-/// measurement without a job says little.
-const IDLE_AFTER: Duration = Duration::from_secs(30);
 /// Measurements and averages that were not requested for this time are dropped.
 const FORGET_AFTER: Duration = Duration::from_mins(10);
 /// Maximum number of different targets. A new one replaces the one that was not requested for the longest time.
@@ -78,19 +75,6 @@ struct Averages {
 struct Average {
     autoscaler: Autoscaler,
     requested_at: Duration,
-    /// Time of the last measurement in which a job arrived, waited or ran.
-    used_at: Option<Duration>,
-}
-
-impl Average {
-    fn observe(&mut self, loads: &QueueLoads, target: &Target) {
-        self.autoscaler
-            .observe_queues(loads, target.queues.as_deref());
-        let load = load(loads, target);
-        if load.arrived + load.backlog + load.in_flight + load.parked > 0 {
-            self.used_at = Some(loads.at);
-        }
-    }
 }
 
 impl Averages {
@@ -110,14 +94,14 @@ impl Averages {
         self.targets
             .retain(|_, average| at.saturating_sub(average.requested_at) < FORGET_AFTER);
         for (target, average) in &mut self.targets {
-            average.observe(&loads, target);
+            let queues = target.queues.as_deref();
+            average.autoscaler.observe_queues(&loads, queues);
         }
         self.loads = loads;
     }
 
     fn concurrent_jobs(&mut self, target: Target) -> f64 {
         let at = self.loads.at;
-        let load = load(&self.loads, &target);
         if self.targets.len() >= MAX_TARGETS && !self.targets.contains_key(&target) {
             let oldest = self
                 .targets
@@ -134,36 +118,23 @@ impl Averages {
             ..Rules::default()
         };
         let average = self.targets.entry(target).or_insert_with_key(|target| {
-            let mut average = Average {
-                autoscaler: Autoscaler::new(rules),
+            let mut autoscaler = Autoscaler::new(rules);
+            autoscaler.observe_queues(&self.loads, target.queues.as_deref());
+            Average {
+                autoscaler,
                 requested_at: at,
-                used_at: None,
-            };
-            average.observe(&self.loads, target);
-            average
+            }
         });
         average.requested_at = at;
-        let used_at = average.used_at;
-        if used_at.is_none_or(|used_at| at.saturating_sub(used_at) >= IDLE_AFTER) {
-            // The average decreases without ever reaching 0, but an idle queue needs no worker.
-            return 0.0;
-        }
-        // Running jobs keep their workers, even if no other jobs are waiting.
-        let least = load.in_flight.max(load.parked.min(1));
-        average.autoscaler.need().max(least as f64)
-    }
-}
-
-fn load(loads: &QueueLoads, target: &Target) -> Load {
-    match &target.queues {
-        Some(queues) => loads.of(queues),
-        None => loads.all(),
+        average.autoscaler.demand()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
+
+    use stanchion_jobs::load::Load;
 
     use super::*;
 

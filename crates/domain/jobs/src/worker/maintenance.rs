@@ -9,7 +9,7 @@ use super::shared::Shared;
 use crate::backend::QueueDepth;
 use crate::jobs::Jobs;
 use crate::model::Kind;
-use crate::observe::{self, QueueGauges};
+use crate::observe::{self, QueueGauges, log_failure};
 use crate::schedule::Schedule;
 
 /// Maximum number of jobs that one call changes.
@@ -48,13 +48,13 @@ async fn clean_up(shared: &Shared) {
                 .job_store()
                 .unpark(queues.clone(), kinds.clone(), BATCH)
         };
-        let unparked = log("unpark", in_batches(unpark).await);
+        let unparked = log_failure("unpark", in_batches(unpark).await);
         let prune = || async {
             let retention = shared.config().retention;
             let deleted = shared.job_store().prune(retention, BATCH).await;
             deleted.inspect(|jobs| observe::deleted(*jobs))
         };
-        let pruned = log("prune", in_batches(prune).await);
+        let pruned = log_failure("prune", in_batches(prune).await);
         let pause = (shared.now() - began).saturating_mul(PAUSE_FACTOR);
         let is_left = unparked == Some(true) || pruned == Some(true);
         let pause = if is_left {
@@ -70,7 +70,7 @@ async fn clean_up(shared: &Shared) {
 async fn requeue_skipped(shared: &Shared) {
     loop {
         let requeue = || shared.job_store().requeue_skipped(BATCH);
-        log("requeue_skipped", in_batches(requeue).await);
+        log_failure("requeue_skipped", in_batches(requeue).await);
         tokio::time::sleep(shared.config().scan).await;
     }
 }
@@ -80,7 +80,7 @@ async fn sweep(shared: &Shared) {
     loop {
         let began = shared.now();
         let sweep = || shared.job_store().sweep(BATCH);
-        let pause = match log("admit", in_batches(sweep).await) {
+        let pause = match log_failure("admit", in_batches(sweep).await) {
             Some(true) => (shared.now() - began).min(shared.config().poll),
             Some(false) => shared.config().poll,
             None => shared.config().scan,
@@ -92,9 +92,9 @@ async fn sweep(shared: &Shared) {
 async fn run_schedules(shared: &Shared, mut schedules: Vec<Schedule>) {
     let jobs = Jobs::new(shared.job_store().clone(), shared.runner.ids.clone());
     while !schedules.is_empty() {
-        if let Some(now) = log("fire", shared.job_store().now().await) {
+        if let Some(now) = log_failure("fire", shared.job_store().now().await) {
             for schedule in &mut schedules {
-                log("fire", schedule.run(&jobs, now).await);
+                log_failure("fire", schedule.run(&jobs, now).await);
             }
         }
         tokio::time::sleep(shared.config().maintenance.schedules).await;
@@ -108,7 +108,7 @@ async fn measure(shared: &Shared) {
     loop {
         let began = shared.now();
         let depths = shared.job_store().depth(COUNT_TO).await;
-        let depths = log("depth", depths).inspect(|depths| gauges.set(depths));
+        let depths = log_failure("depth", depths).inspect(|depths| gauges.set(depths));
         if began >= next_rewind {
             next_rewind = began.saturating_add(shared.config().maintenance.cleanup);
             rewind(shared, depths.unwrap_or_default()).await;
@@ -133,15 +133,7 @@ async fn rewind(shared: &Shared, mut depths: Vec<QueueDepth>) {
         }
         Ok(jobs)
     };
-    log("rewind", in_batches(rewind).await);
-}
-
-fn log<T>(task: &'static str, result: Result<T, StoreError>) -> Option<T> {
-    let result = result.inspect_err(|error| {
-        observe::failed(task);
-        tracing::warn!(%error, task, "queue maintenance failed");
-    });
-    result.ok()
+    log_failure("rewind", in_batches(rewind).await);
 }
 
 /// Repeats a call until it changes less than a full batch, up to a maximum. Returns whether there may be more to do.

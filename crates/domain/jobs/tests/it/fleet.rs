@@ -132,6 +132,68 @@ async fn processes_follow_a_load_step_on_sqlite() {
     processes_follow_a_load_step(subject, &database.url()).await;
 }
 
+/// Rules for one worker or none, with short times.
+fn from_zero() -> Rules {
+    Rules {
+        min: 0,
+        max: 1,
+        smoothing: Duration::from_millis(500),
+        scale_down_after: Duration::from_millis(200),
+        ..Rules::default()
+    }
+}
+
+async fn a_fleet_grows_from_zero_and_returns_to_it(subject: Subject, url: &str) {
+    let directory = TempDir::new().unwrap();
+    let fleet = start(fleet(&subject.backend, from_zero(), url, directory.path()));
+    // The first measurement has no arrivals, so only the second job is sure to raise their average.
+    for _ in 0..2 {
+        let ids = enqueue(&subject, 1, 1).await;
+        all_become(&subject, &ids, State::Completed).await;
+        fleet
+            .reaches("no worker is left", |now| now == Workers::default())
+            .await;
+    }
+    fleet.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_fleet_grows_from_zero_and_returns_to_it_on_postgres() {
+    let (subject, database) = databases::postgres().await;
+    a_fleet_grows_from_zero_and_returns_to_it(subject, database.url()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_fleet_grows_from_zero_and_returns_to_it_on_sqlite() {
+    let (subject, database) = databases::sqlite().await;
+    a_fleet_grows_from_zero_and_returns_to_it(subject, &database.url()).await;
+}
+
+async fn a_worker_starts_although_every_sweep_fails(subject: Subject, url: &str) {
+    subject.backend.sweep(1).await.unwrap_err();
+    let directory = TempDir::new().unwrap();
+    let fleet = start(fleet(&subject.backend, from_zero(), url, directory.path()));
+    let ids = enqueue(&subject, 1, 1).await;
+    all_become(&subject, &ids, State::Completed).await;
+    fleet.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_worker_starts_although_every_sweep_fails_on_postgres() {
+    let (subject, database) = databases::postgres().await;
+    database.psql("DROP FUNCTION stanchion_jobs.sweep").await;
+    a_worker_starts_although_every_sweep_fails(subject, database.url()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_worker_starts_although_every_sweep_fails_on_sqlite() {
+    let (subject, database) = databases::sqlite().await;
+    database.execute("DROP TABLE stanchion_jobs_admission_requests");
+    a_worker_starts_although_every_sweep_fails(subject, &database.url()).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_worker_is_replaced_and_its_jobs_finish() {
     let (subject, database) = databases::sqlite().await;
