@@ -5893,8 +5893,8 @@ class QueueList(TypedDict):
     workers_wanted: float
     """
     Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is not rounded. It is 0 if no job
-    has arrived, waited or run for 30 seconds. Parked jobs count as one running job, and blocked jobs do not count. A
-    queue with a rate needs no more workers than the rate keeps busy.
+    has arrived, waited or run for 30 seconds. Parked jobs count as one running job. Blocked jobs count as far as their
+    concurrency keys let them run, and a queue with a rate needs no more workers than the rate keeps busy.
     """
     items: list[Queue]
     """

@@ -22,14 +22,19 @@ const LOOK_BACK: Duration = Duration::from_mins(1);
 /// Load on a queue since the previous measurement.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Load {
-    /// Number of jobs that arrived; 0 in the first measurement, which has nothing to compare with.
+    /// Number of jobs that arrived; 0 in the first measurement, which has nothing to compare with. While a line of blocked jobs
+    /// grows, only the jobs that get a place count.
     pub arrived: u64,
     /// Number of jobs that completed or became dead letters.
     pub served: u64,
     /// Total run time of the last attempts of these jobs.
     pub service: Duration,
-    /// Number of jobs that are due and wait for a worker. Blocked jobs do not count, because another worker could not run them.
+    /// Number of jobs that are due and wait for a worker. Blocked jobs are not among them.
     pub backlog: u64,
+    /// Number of jobs that are due and wait for a place of their concurrency key.
+    pub blocked: u64,
+    /// Number of slots that the blocked jobs can keep busy; see [`QueueDepth::contended_places`].
+    pub contended_places: u64,
     /// Number of jobs that workers hold.
     pub in_flight: u64,
     /// Number of parked jobs. They need one worker, because only a worker can tell that it knows their kind.
@@ -43,6 +48,8 @@ impl Sum for Load {
             served: sum.served + load.served,
             service: sum.service + load.service,
             backlog: sum.backlog + load.backlog,
+            blocked: sum.blocked + load.blocked,
+            contended_places: sum.contended_places + load.contended_places,
             in_flight: sum.in_flight + load.in_flight,
             parked: sum.parked + load.parked,
         })
@@ -72,8 +79,8 @@ pub struct LoadMonitor {
 #[derive(Debug)]
 struct Previous {
     until: Timestamp,
-    /// Number of waiting and running jobs by queue.
-    present: BTreeMap<QueueName, u64>,
+    /// Load of the queues that had waiting, blocked or running jobs.
+    present: BTreeMap<QueueName, Load>,
 }
 
 impl LoadMonitor {
@@ -102,12 +109,9 @@ impl LoadMonitor {
         let rates = self.job_store.rates().await?.into_iter().collect();
         let at = self.clock.monotonic();
         let queues = tally(self.previous.as_ref(), &figures, &passed);
-        let present = queues.iter();
-        let present = present.map(|(queue, load)| (queue.clone(), load.backlog + load.in_flight));
-        self.previous = Some(Previous {
-            until,
-            present: present.filter(|(_, jobs)| *jobs > 0).collect(),
-        });
+        let mut present = queues.clone();
+        present.retain(|_, load| load.backlog + load.blocked + load.in_flight > 0);
+        self.previous = Some(Previous { until, present });
         Ok(QueueLoads { at, queues, rates })
     }
 }
@@ -122,6 +126,8 @@ fn tally(
     for figures in figures.iter().filter(|depth| depth.unfinished() > 0) {
         let load = loads.entry(figures.queue.clone()).or_default();
         load.backlog += figures.backlog;
+        load.blocked += figures.blocked;
+        load.contended_places += figures.contended_places;
         load.in_flight += figures.in_flight;
         load.parked += figures.parked;
     }
@@ -139,7 +145,10 @@ fn tally(
         loads.entry(queue.clone()).or_default();
     }
     for (queue, load) in &mut loads {
-        let was_present = previous.present.get(queue).copied().unwrap_or_default();
+        let before = previous.present.get(queue).copied().unwrap_or_default();
+        // Jobs that have left a shrinking line were counted while they were blocked, so they are no arrivals.
+        let unblocked = before.blocked.saturating_sub(load.blocked);
+        let was_present = before.backlog + before.in_flight + unblocked;
         let present = load.backlog + load.in_flight;
         load.arrived = (load.arrived + present).saturating_sub(was_present);
     }
@@ -168,6 +177,7 @@ mod tests {
             dead: 7,
             blocked: 7,
             blocking_age: Duration::ZERO,
+            contended_places: 1,
         }
     }
 
@@ -181,10 +191,16 @@ mod tests {
     }
 
     fn previous(present: &[(&str, u64)]) -> Previous {
-        let present = present.iter();
+        let with_backlog = |&(name, backlog)| {
+            let load = Load {
+                backlog,
+                ..Load::default()
+            };
+            (queue(name), load)
+        };
         Previous {
             until: Timestamp::from_micros(0),
-            present: present.map(|(name, jobs)| (queue(name), *jobs)).collect(),
+            present: present.iter().map(with_backlog).collect(),
         }
     }
 
@@ -202,6 +218,25 @@ mod tests {
         let a = loads[&queue("a")];
         assert_eq!((a.backlog, a.in_flight, a.served, a.parked), (7, 2, 5, 14));
         assert_eq!(a.service, Duration::from_secs(5));
+    }
+
+    #[test]
+    fn jobs_arrive_only_as_fast_as_they_join_a_line_and_leave_it() {
+        // Five jobs have ended, and five others have taken their places.
+        let arrived = |blocked_before, blocked| {
+            let depth = |blocked| QueueDepth {
+                blocked,
+                ..figures("a", 0, 5)
+            };
+            let previous = Previous {
+                until: Timestamp::from_micros(0),
+                present: tally(None, &[depth(blocked_before)], &[]),
+            };
+            tally(Some(&previous), &[depth(blocked)], &[passed("a", 5, 0)])[&queue("a")].arrived
+        };
+        assert_eq!(arrived(100, 95), 0);
+        assert_eq!(arrived(100, 100), 5);
+        assert_eq!(arrived(100, 900), 5);
     }
 
     #[test]

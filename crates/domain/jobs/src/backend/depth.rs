@@ -35,7 +35,10 @@ pub(crate) fn merge(counts: Vec<Count>, count_to: u32) -> Vec<QueueDepth> {
                 depth.oldest_age = depth.oldest_age.max(age);
             }
             "blocked" => depth.blocked = (depth.blocked + jobs).min(limit),
-            "blocking" => depth.blocking_age = depth.blocking_age.max(age),
+            "blocking" => {
+                depth.contended_places += jobs;
+                depth.blocking_age = depth.blocking_age.max(age);
+            }
             "scheduled" => depth.scheduled += jobs,
             "retrying" => depth.retrying += jobs,
             "dead" => depth.dead += jobs,

@@ -123,6 +123,9 @@ pub struct QueueDepth {
     pub blocked: u64,
     /// Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
     pub blocking_age: Duration,
+    /// Jobs that run or could run now, and whose place a blocked job waits for. The blocked jobs can keep this many slots busy. Only
+    /// the first 10,000 places of a queue are examined.
+    pub contended_places: u64,
 }
 
 impl QueueDepth {
@@ -141,6 +144,7 @@ impl QueueDepth {
             dead: 0,
             blocked: 0,
             blocking_age: Duration::ZERO,
+            contended_places: 0,
         }
     }
 

@@ -179,6 +179,7 @@ pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) 
         (1, 2, 1)
     );
     assert!(counted.blocking_age >= pause, "{counted:?}");
+    assert_eq!(counted.contended_places, 1);
 
     // The line has moved, so the key is not stuck, although its last job has waited for longer.
     let moved_at = subject.now().await;
@@ -197,7 +198,10 @@ pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) 
     }
     subject.backend.cancel(second).await.expect("a result");
     assert!(subject.job(second).await.run_at <= moved_at);
-    assert_eq!(depth().await.blocking_age, Duration::ZERO);
+    // The only job in the line is not due yet.
+    let counted = depth().await;
+    assert_eq!(counted.blocking_age, Duration::ZERO);
+    assert_eq!(counted.contended_places, 0);
 }
 
 pub(super) async fn a_stuck_key_is_found_among_more_keys_than_are_counted(subject: Subject) {

@@ -136,6 +136,7 @@ pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Su
         dead: u64::from(queue_name == "main"),
         blocked: 0,
         blocking_age: Duration::ZERO,
+        contended_places: 0,
     };
     let found = subject.backend.depth(100).await.expect("a result");
     let expected = [

@@ -13,6 +13,7 @@ use crate::world::{SOON, each, merged};
 
 on_both_databases! {
     a_blocked_job_names_the_job_that_it_waits_for
+    blocked_jobs_ask_for_the_workers_that_their_keys_and_rate_allow
     jobs_with_an_idempotency_key_need_not_wait_for_a_sweep
     an_invalid_limit_enqueues_nothing
     a_schedule_whose_key_was_removed_is_stored_without_the_field
@@ -52,6 +53,44 @@ async fn a_blocked_job_names_the_job_that_it_waits_for(client: Client) {
     let (next, _) = tokio::join!(client.take(json!({})), client.complete(&first));
     assert_eq!(id_of(&next), second);
     assert_eq!(client.job(&second).await["blocked_by"], Value::Null);
+}
+
+/// Enqueues this number of jobs for each tenant, two of which may run at once.
+async fn enqueue_for_tenants(client: &Client, queue: &str, tenants: usize, jobs: usize) {
+    let job = |n: usize| {
+        let concurrency = json!({"key": format!("Tenant {}", n % tenants), "max": 2});
+        json!({"kind": "greet", "queue": queue, "concurrency": concurrency})
+    };
+    let jobs: Vec<Value> = (0..tenants * jobs).map(job).collect();
+    let enqueued = client.post("/v1/jobs/bulk", json!({"jobs": jobs}));
+    enqueued.ok().await;
+}
+
+async fn blocked_jobs_ask_for_the_workers_that_their_keys_and_rate_allow(client: Client) {
+    for queue in ["exports", "labels"] {
+        enqueue_for_tenants(&client, queue, 4, 20).await;
+    }
+    let rate = json!({"rate": {"tokens": 3, "period_seconds": 1}, "burst": 1});
+    let request = client.world.request(Method::PUT, "/v1/queues/labels/rate");
+    let request = request.bearer_auth(&client.admin).json(&rate);
+    assert!(request.status().await.is_success());
+    // Both jobs that have a place wait for their retry, so no worker could do anything.
+    enqueue_for_tenants(&client, "mail", 1, 20).await;
+    for job in client.claim(json!({"max": 2})).await {
+        let failure = json!({"reason": "error", "retry_after_seconds": 3600});
+        client.fail(&job, &failure).await;
+    }
+
+    // A job is assumed to take a second.
+    for (query, expected) in [
+        ("queue=exports&drain_seconds=16", 5.0),
+        ("queue=exports&drain_seconds=1", 8.0),
+        ("queue=labels&drain_seconds=1", 3.0),
+        ("queue=mail&drain_seconds=1", 0.0),
+    ] {
+        let queues = client.get(&format!("/v1/queues?{query}")).await;
+        assert_eq!(queues["workers_wanted"], expected, "{query}");
+    }
 }
 
 async fn jobs_with_an_idempotency_key_need_not_wait_for_a_sweep(client: Client) {

@@ -107,12 +107,13 @@ CROSS JOIN LATERAL (
 ) AS line
 GROUP BY line.state, q.queue, q.priority
 UNION ALL
--- How long the jobs with a place have kept the first of their lines waiting.
-SELECT 'blocking', q.queue, holder.priority, 0,
+-- How long the jobs with a place have kept the first of their lines waiting, and how many of them run or could run.
+SELECT 'blocking', q.queue, holder.priority, count(*) FILTER (WHERE holder.can_run AND first.since <= statement_timestamp()),
     (extract(epoch FROM statement_timestamp() - min(greatest(holder.since, first.since))) * 1000000)::bigint, NULL, statement_timestamp()
 FROM (SELECT DISTINCT queue FROM queues) AS q
 CROSS JOIN LATERAL (
-    SELECT j.priority, j.concurrency_key, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
+    SELECT j.priority, j.concurrency_key, j.concurrency_since AS since, j.state <> 'parked' AND j.run_at <= statement_timestamp() AS can_run
+    FROM stanchion_jobs.jobs AS j
     WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.run_at <> '3000-01-01Z'
     ORDER BY j.concurrency_key
     LIMIT least($1, 10000)

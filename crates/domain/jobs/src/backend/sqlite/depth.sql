@@ -70,18 +70,22 @@ SELECT due.column1, l.queue, l.priority, (
 FROM lanes AS l, (VALUES ('blocked', 0, :now), ('scheduled', :now + 1, 32503680000000000)) AS due
 WHERE l.queue IS NOT NULL
 UNION ALL
--- How long the jobs with a place have kept the first of their lines waiting.
-SELECT 'blocking', holder.queue, holder.priority, 0, :now - min(max(holder.concurrency_since_us, (
-    SELECT min(j.concurrency_since_us) FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_lines
-    WHERE j.queue = holder.queue AND j.concurrency_key = holder.concurrency_key AND j.run_at_us = 32503680000000000
-)))
-FROM (SELECT DISTINCT queue FROM lanes) AS q
-CROSS JOIN stanchion_jobs_jobs AS holder ON holder.id IN (
-    SELECT j.id FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_places
-    WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.run_at_us <> 32503680000000000
-    LIMIT min(:count_to, 10000)
+-- How long the jobs with a place have kept the first of their lines waiting, and how many of them run or could run.
+SELECT 'blocking', queue, priority, count(*) FILTER (WHERE can_run AND first_since_us <= :now), :now - min(max(since_us, first_since_us))
+FROM (
+    SELECT holder.queue, holder.priority, holder.concurrency_since_us AS since_us,
+        holder.state <> 'parked' AND holder.run_at_us <= :now AS can_run, (
+            SELECT min(j.concurrency_since_us) FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_lines
+            WHERE j.queue = holder.queue AND j.concurrency_key = holder.concurrency_key AND j.run_at_us = 32503680000000000
+        ) AS first_since_us
+    FROM (SELECT DISTINCT queue FROM lanes) AS q
+    CROSS JOIN stanchion_jobs_jobs AS holder ON holder.id IN (
+        SELECT j.id FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_places
+        WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.run_at_us <> 32503680000000000
+        LIMIT min(:count_to, 10000)
+    )
 )
-GROUP BY holder.queue, holder.priority
+GROUP BY queue, priority
 UNION ALL
 -- The same for the oldest blocked jobs, because a queue can have more jobs with a place than we read above.
 SELECT 'blocking', holder.queue, holder.priority, 0, :now - min(max(holder.concurrency_since_us, oldest.concurrency_since_us))
