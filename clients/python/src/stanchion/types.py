@@ -2692,6 +2692,10 @@ class Queue(TypedDict):
     """
     Number of jobs that are due but wait for a place of their concurrency key, counted up to 10,000. They are not part of `backlog`.
     """
+    oldest_blocked_age_seconds: float
+    """
+    Time since the oldest of them became due. It also grows while a long line is moving.
+    """
     blocking_seconds: float
     """
     Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.

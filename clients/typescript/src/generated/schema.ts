@@ -6751,6 +6751,11 @@ export interface components {
             blocked: number;
             /**
              * Format: double
+             * @description Time since the oldest of them became due. It also grows while a long line is moving.
+             */
+            oldest_blocked_age_seconds: number;
+            /**
+             * Format: double
              * @description Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
              */
             blocking_seconds: number;

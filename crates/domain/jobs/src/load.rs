@@ -176,6 +176,7 @@ mod tests {
             retrying: 7,
             dead: 7,
             blocked: 7,
+            oldest_blocked_age: Duration::ZERO,
             blocking_age: Duration::ZERO,
             contended_places: 1,
         }

@@ -230,7 +230,7 @@ impl Default for QueueGauges {
     }
 }
 
-const GAUGES: [&str; 9] = [
+const GAUGES: [&str; 10] = [
     "stanchion_jobs_backlog",
     "stanchion_jobs_oldest_age_seconds",
     "stanchion_jobs_scheduled",
@@ -239,6 +239,7 @@ const GAUGES: [&str; 9] = [
     "stanchion_jobs_retrying",
     "stanchion_jobs_dead_letters",
     "stanchion_jobs_blocked",
+    "stanchion_jobs_oldest_blocked_age_seconds",
     "stanchion_jobs_blocking_seconds",
 ];
 
@@ -246,7 +247,7 @@ impl QueueGauges {
     /// Sets the [`GAUGES`] by queue and priority.
     pub(crate) fn set(&mut self, depths: &[QueueDepth]) {
         let shown = std::mem::take(&mut self.shown).into_iter();
-        let mut all: HashMap<Labels, [f64; 9]> = shown.map(|key| (key, [0.0; 9])).collect();
+        let mut all: HashMap<Labels, [f64; 10]> = shown.map(|key| (key, [0.0; 10])).collect();
         for depth in depths {
             let key = (self.labels.label(&depth.queue), depth.priority);
             self.shown.insert(key.clone());
@@ -259,6 +260,7 @@ impl QueueGauges {
                 retrying,
                 dead,
                 blocked,
+                oldest_blocked_age,
                 blocking_age,
             ] = all.entry(key).or_default();
             *backlog += depth.backlog as f64;
@@ -269,6 +271,7 @@ impl QueueGauges {
             *retrying += depth.retrying as f64;
             *dead += depth.dead as f64;
             *blocked += depth.blocked as f64;
+            *oldest_blocked_age = oldest_blocked_age.max(depth.oldest_blocked_age.as_secs_f64());
             *blocking_age = blocking_age.max(depth.blocking_age.as_secs_f64());
         }
         for ((queue, priority), values) in all {
@@ -347,6 +350,7 @@ mod tests {
             retrying: 2,
             dead: 5,
             blocked: 3,
+            oldest_blocked_age: Duration::from_secs(11),
             blocking_age: Duration::from_secs(9),
             ..depth("a", 0)
         };
@@ -354,6 +358,7 @@ mod tests {
             r#"stanchion_jobs_retrying{queue="a",priority="4"} 2"#,
             r#"stanchion_jobs_dead_letters{queue="a",priority="4"} 5"#,
             r#"stanchion_jobs_blocked{queue="a",priority="4"} 3"#,
+            r#"stanchion_jobs_oldest_blocked_age_seconds{queue="a",priority="4"} 11"#,
             r#"stanchion_jobs_blocking_seconds{queue="a",priority="4"} 9"#,
         ];
         shows(&recorder, &mut gauges(), &[depth], lines);

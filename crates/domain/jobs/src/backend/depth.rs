@@ -34,7 +34,10 @@ pub(crate) fn merge(counts: Vec<Count>, count_to: u32) -> Vec<QueueDepth> {
                 depth.backlog = (depth.backlog + jobs).min(limit);
                 depth.oldest_age = depth.oldest_age.max(age);
             }
-            "blocked" => depth.blocked = (depth.blocked + jobs).min(limit),
+            "blocked" => {
+                depth.blocked = (depth.blocked + jobs).min(limit);
+                depth.oldest_blocked_age = depth.oldest_blocked_age.max(age);
+            }
             "blocking" => {
                 depth.contended_places += jobs;
                 depth.blocking_age = depth.blocking_age.max(age);

@@ -121,6 +121,8 @@ pub struct QueueDepth {
     pub dead: u64,
     /// Jobs that are due but wait for a place of their concurrency key, counted up to the limit of the call.
     pub blocked: u64,
+    /// Longest wait among the blocked jobs, since they became due.
+    pub oldest_blocked_age: Duration,
     /// Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
     pub blocking_age: Duration,
     /// Jobs that run or could run now, and whose place a blocked job waits for. The blocked jobs can keep this many slots busy. Only
@@ -143,6 +145,7 @@ impl QueueDepth {
             retrying: 0,
             dead: 0,
             blocked: 0,
+            oldest_blocked_age: Duration::ZERO,
             blocking_age: Duration::ZERO,
             contended_places: 0,
         }

@@ -184,7 +184,9 @@ pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) 
     // The line has moved, so the key is not stuck, although its last job has waited for longer.
     let moved_at = subject.now().await;
     subject.attempt(DONE).await;
-    let age = depth().await.blocking_age;
+    let counted = depth().await;
+    assert!(counted.oldest_blocked_age >= pause, "{counted:?}");
+    let age = counted.blocking_age;
     assert!(age <= subject.now().await.since(moved_at), "{age:?}");
 
     for (blocked, expected) in [(true, vec![second]), (false, vec![later, first, holder])] {
@@ -201,6 +203,7 @@ pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) 
     // The only job in the line is not due yet.
     let counted = depth().await;
     assert_eq!(counted.blocking_age, Duration::ZERO);
+    assert_eq!(counted.oldest_blocked_age, Duration::ZERO);
     assert_eq!(counted.contended_places, 0);
 }
 

@@ -166,6 +166,12 @@ const QUEUE_COLUMNS = [
         ? link(number(blocked), "all", { queue, state: "blocked" })
         : count(0),
   },
+  {
+    title: "Oldest blocked",
+    kind: "number",
+    cell: (row) =>
+      duration(row.blocked > 0 ? row.oldest_blocked_age_seconds * 1000 : null),
+  },
   { title: "Parked", kind: "number", cell: ({ parked }) => count(parked) },
   {
     title: "Dead",

@@ -45,6 +45,8 @@ async fn a_blocked_job_names_the_job_that_it_waits_for(client: Client) {
         [1, 0, 0]
     );
     assert!(queue["blocking_seconds"].as_f64().unwrap() > 0.0);
+    assert!(queue["oldest_blocked_age_seconds"].as_f64().unwrap() > 0.0);
+    assert_eq!(queue["oldest_age_seconds"], 0.0);
     assert_eq!(
         queues["workers_wanted"], 1.0,
         "only the running job needs a worker"

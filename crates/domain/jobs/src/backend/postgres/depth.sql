@@ -88,18 +88,20 @@ CROSS JOIN LATERAL (
 ) AS later
 UNION ALL
 -- Jobs without a place. The condition on the priority is always true, and reserves their index for these counts.
-SELECT line.state, q.queue, q.priority, count(*), NULL, NULL, statement_timestamp()
+SELECT line.state, q.queue, q.priority, count(*), (extract(epoch FROM statement_timestamp() - min(line.since)) * 1000000)::bigint,
+    NULL, statement_timestamp()
 FROM queues AS q
 CROSS JOIN LATERAL (
     (
-        SELECT 'blocked' AS state FROM stanchion_jobs.jobs AS j
+        SELECT 'blocked' AS state, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
         WHERE j.run_at = '3000-01-01Z' AND j.priority >= 0 AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
             AND j.concurrency_since <= statement_timestamp()
+        ORDER BY j.concurrency_since
         LIMIT $1
     )
     UNION ALL
     (
-        SELECT 'scheduled' FROM stanchion_jobs.jobs AS j
+        SELECT 'scheduled', NULL FROM stanchion_jobs.jobs AS j
         WHERE j.run_at = '3000-01-01Z' AND j.priority >= 0 AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
             AND j.concurrency_since > statement_timestamp()
         LIMIT $1
@@ -173,9 +175,14 @@ UNION ALL
 -- Jobs with a suspected input.
 SELECT CASE WHEN run_at <= statement_timestamp() THEN 'ready' WHEN run_at = '3000-01-01Z' THEN 'blocked' ELSE 'scheduled' END AS state,
     queue, priority, count(*),
-    (extract(epoch FROM statement_timestamp() - min(stanchion_jobs.waiting_since(run_at, attempts))) * 1000000)::bigint,
-    NULL, statement_timestamp()
-FROM (SELECT queue, priority, run_at, attempts FROM stanchion_jobs.jobs WHERE state = 'waiting' AND alone LIMIT $1) AS suspected
+    (extract(epoch FROM statement_timestamp() - min(since)) * 1000000)::bigint, NULL, statement_timestamp()
+FROM (
+    SELECT queue, priority, run_at,
+        CASE WHEN run_at = '3000-01-01Z' THEN concurrency_since ELSE stanchion_jobs.waiting_since(run_at, attempts) END AS since
+    FROM stanchion_jobs.jobs
+    WHERE state = 'waiting' AND alone
+    LIMIT $1
+) AS suspected
 GROUP BY state, queue, priority
 UNION ALL
 SELECT 'running', queue, priority, count(*), NULL, min(leased_until), statement_timestamp()

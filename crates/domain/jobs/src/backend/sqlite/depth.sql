@@ -66,7 +66,11 @@ SELECT due.column1, l.queue, l.priority, (
             AND j.concurrency_since_us BETWEEN due.column2 AND due.column3
         LIMIT :count_to
     )
-), NULL
+), :now - (
+    SELECT min(j.concurrency_since_us) FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
+    WHERE j.run_at_us = 32503680000000000 AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority
+        AND j.concurrency_since_us BETWEEN due.column2 AND due.column3
+)
 FROM lanes AS l, (VALUES ('blocked', 0, :now), ('scheduled', :now + 1, 32503680000000000)) AS due
 WHERE l.queue IS NOT NULL
 UNION ALL
@@ -106,8 +110,15 @@ GROUP BY holder.queue, holder.priority
 UNION ALL
 SELECT CASE WHEN run_at_us <= :now THEN 'ready' WHEN run_at_us = 32503680000000000 THEN 'blocked' ELSE 'scheduled' END AS state,
     queue, priority, count(*),
-    :now - min(max(run_at_us, coalesce(CAST(unixepoch(attempts ->> '$[#-1].ended_at', 'subsec') * 1000000 AS INTEGER), 0)))
-FROM (SELECT queue, priority, run_at_us, attempts FROM stanchion_jobs_jobs WHERE state = 'waiting' AND alone = 1 LIMIT :count_to)
+    :now - min(CASE
+        WHEN run_at_us = 32503680000000000 THEN concurrency_since_us
+        ELSE max(run_at_us, coalesce(CAST(unixepoch(attempts ->> '$[#-1].ended_at', 'subsec') * 1000000 AS INTEGER), 0))
+    END)
+FROM (
+    SELECT queue, priority, run_at_us, attempts, concurrency_since_us FROM stanchion_jobs_jobs
+    WHERE state = 'waiting' AND alone = 1
+    LIMIT :count_to
+)
 GROUP BY state, queue, priority
 UNION ALL
 SELECT 'running', queue, priority, count(*), NULL

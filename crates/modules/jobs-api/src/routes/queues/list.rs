@@ -62,6 +62,8 @@ pub(crate) struct QueueView {
     parked: u64,
     /// Number of jobs that are due but wait for a place of their concurrency key, counted up to 10,000. They are not part of `backlog`.
     blocked: u64,
+    /// Time since the oldest of them became due. It also grows while a long line is moving.
+    oldest_blocked_age_seconds: f64,
     /// Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
     blocking_seconds: f64,
     /// Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
@@ -160,6 +162,7 @@ fn view(stats: &QueueStats) -> QueueView {
         in_flight: depth.in_flight,
         parked: depth.parked,
         blocked: depth.blocked,
+        oldest_blocked_age_seconds: depth.oldest_blocked_age.as_secs_f64(),
         blocking_seconds: depth.blocking_age.as_secs_f64(),
         samples: stats.samples,
         wait_seconds: stats.wait.map(quantiles),
