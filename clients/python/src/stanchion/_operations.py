@@ -514,6 +514,7 @@ class Operations(Transport):
             "unknown_kind",
         ]
         | None = None,
+        concurrency_key: str | None = None,
         blocked: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
@@ -535,6 +536,7 @@ class Operations(Transport):
                         "queue": queue,
                         "kind": kind,
                         "reason": reason,
+                        "concurrency_key": concurrency_key,
                         "blocked": blocked,
                         "limit": limit,
                         "cursor": cursor,
@@ -566,6 +568,7 @@ class Operations(Transport):
             "unknown_kind",
         ]
         | None = None,
+        concurrency_key: str | None = None,
         blocked: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
@@ -574,7 +577,15 @@ class Operations(Transport):
         """Iterate over the items of all pages of `list_jobs`."""
         while True:
             page = self.list_jobs(
-                state=state, queue=queue, kind=kind, reason=reason, blocked=blocked, limit=limit, cursor=cursor, **options
+                state=state,
+                queue=queue,
+                kind=kind,
+                reason=reason,
+                concurrency_key=concurrency_key,
+                blocked=blocked,
+                limit=limit,
+                cursor=cursor,
+                **options,
             )
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
@@ -3116,6 +3127,7 @@ class AsyncOperations(AsyncTransport):
             "unknown_kind",
         ]
         | None = None,
+        concurrency_key: str | None = None,
         blocked: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
@@ -3137,6 +3149,7 @@ class AsyncOperations(AsyncTransport):
                         "queue": queue,
                         "kind": kind,
                         "reason": reason,
+                        "concurrency_key": concurrency_key,
                         "blocked": blocked,
                         "limit": limit,
                         "cursor": cursor,
@@ -3168,6 +3181,7 @@ class AsyncOperations(AsyncTransport):
             "unknown_kind",
         ]
         | None = None,
+        concurrency_key: str | None = None,
         blocked: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
@@ -3176,7 +3190,15 @@ class AsyncOperations(AsyncTransport):
         """Iterate over the items of all pages of `list_jobs`."""
         while True:
             page = await self.list_jobs(
-                state=state, queue=queue, kind=kind, reason=reason, blocked=blocked, limit=limit, cursor=cursor, **options
+                state=state,
+                queue=queue,
+                kind=kind,
+                reason=reason,
+                concurrency_key=concurrency_key,
+                blocked=blocked,
+                limit=limit,
+                cursor=cursor,
+                **options,
             )
             for item in page["items"]:
                 yield item

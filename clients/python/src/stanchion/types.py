@@ -5278,6 +5278,10 @@ class JobFilter(TypedDict):
     """
     `input` of the job.
     """
+    concurrency_key: NotRequired[str]
+    """
+    Concurrency key of the job.
+    """
 
 
 class JobSelection(TypedDict):

@@ -432,7 +432,7 @@ export class Operations extends Transport {
         path: `/v1/jobs`,
         retry: "safe",
         returns: "exact",
-        options: ["state", "queue", "kind", "reason", "blocked", "limit", "cursor"],
+        options: ["state", "queue", "kind", "reason", "concurrency_key", "blocked", "limit", "cursor"],
       },
       options,
     );

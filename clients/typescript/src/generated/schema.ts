@@ -5033,6 +5033,8 @@ export interface components {
             reason?: components["schemas"]["JobReason"];
             /** @description `input` of the job. */
             input?: string;
+            /** @description Concurrency key of the job. */
+            concurrency_key?: string;
         };
         /** @description Job to enqueue. */
         JobInput: {
@@ -13010,6 +13012,8 @@ export interface operations {
                 kind?: string;
                 /** @description Only jobs that ended for this reason */
                 reason?: "error" | "permanent" | "arguments" | "panic" | "timeout" | "out_of_memory" | "crash" | "lost_lease" | "poison" | "cancelled" | "given_back" | "snoozed" | "unknown_kind";
+                /** @description Only jobs with this concurrency key */
+                concurrency_key?: string;
                 /** @description Only jobs that wait for a place of their concurrency key, or with `false` only the others */
                 blocked?: boolean;
                 /** @description Maximum number of jobs; default 50 */

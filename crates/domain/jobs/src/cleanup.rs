@@ -261,6 +261,7 @@ fn matches(job: &Summary, action: &Action, filter: &Filter) -> bool {
         kind,
         reason,
         input,
+        concurrency_key,
         blocked,
         within,
     } = filter;
@@ -270,6 +271,9 @@ fn matches(job: &Summary, action: &Action, filter: &Filter) -> bool {
         && kind.as_ref().is_none_or(|kind| *kind == job.kind)
         && reason.is_none_or(|reason| Some(reason) == job.reason)
         && input.is_none_or(|input| input == job.input)
+        && concurrency_key
+            .as_ref()
+            .is_none_or(|key| job.concurrency_key.as_deref() == Some(key.as_str()))
         && blocked.is_none()
         && within.as_ref().is_none_or(|all| all.contains(&job.queue))
 }

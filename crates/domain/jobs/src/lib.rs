@@ -37,11 +37,11 @@ pub use failure::Failure;
 pub use handler::{Handler, Handlers};
 pub use jobs::{Jobs, MAX_BULK, MAX_PAGE};
 pub use model::{
-    Args, Attempt, Backoff, Claimed, Concurrency, Enqueued, Fence, InputHash, Jitter, JobId,
-    JobResult, JobRow, Kind, LeaseId, MAX_ARGS_BYTES, MAX_ATTEMPTS_KEPT, MAX_CONCURRENCY,
-    MAX_CONCURRENCY_KEY_BYTES, MAX_MESSAGE_CHARS, MAX_NAME, MAX_RATE_TOKENS, MAX_RESULT_BYTES,
-    MAX_WORKER, NewJob, Outcome, Policy, Priority, Progress, QueueName, Rate, Reason, RunAt,
-    Settlement, Traceparent, Unique, UniqueScope, Worker,
+    Args, Attempt, Backoff, Claimed, Concurrency, ConcurrencyKey, Enqueued, Fence, InputHash,
+    Jitter, JobId, JobResult, JobRow, Kind, LeaseId, MAX_ARGS_BYTES, MAX_ATTEMPTS_KEPT,
+    MAX_CONCURRENCY, MAX_CONCURRENCY_KEY_BYTES, MAX_MESSAGE_CHARS, MAX_NAME, MAX_RATE_TOKENS,
+    MAX_RESULT_BYTES, MAX_WORKER, NewJob, Outcome, Policy, Priority, Progress, QueueName, Rate,
+    Reason, RunAt, Settlement, Traceparent, Unique, UniqueScope, Worker,
 };
 pub use paused::PausedQueues;
 pub use schedule::Schedule;

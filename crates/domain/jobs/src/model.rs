@@ -15,7 +15,7 @@ mod trace;
 pub use args::{Args, InputHash, JobResult, MAX_ARGS_BYTES, MAX_RESULT_BYTES};
 pub use attempt::{Attempt, MAX_ATTEMPTS_KEPT, MAX_MESSAGE_CHARS, Reason};
 pub use claim::{Claimed, Fence};
-pub use concurrency::{Concurrency, MAX_CONCURRENCY, MAX_CONCURRENCY_KEY_BYTES};
+pub use concurrency::{Concurrency, ConcurrencyKey, MAX_CONCURRENCY, MAX_CONCURRENCY_KEY_BYTES};
 pub use id::{JobId, LeaseId};
 pub use job::{Enqueued, JobRow, NewJob, Progress, RunAt, Unique, UniqueScope};
 pub use name::{Kind, MAX_NAME, MAX_WORKER, Priority, QueueName, Worker};

@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use stanchion_jobs::backend::{Cancelled, Changed, Filter, Requeue, SkipReason};
 use stanchion_jobs::cleanup::{self, Selection};
 use stanchion_jobs::{
-    Args, InputHash, JobId, JobRow, Jobs, Kind, MAX_PAGE, QueueName, Reason, Traceparent,
+    Args, ConcurrencyKey, InputHash, JobId, JobRow, Jobs, Kind, MAX_PAGE, QueueName, Reason,
+    Traceparent,
 };
 
 use super::{Session, print, print_json, printable, table};
@@ -95,13 +96,22 @@ impl Action {
 /// Requires an id, a filter or `--all`, so that a forgotten argument does not select all jobs.
 fn any_selection() -> ArgGroup {
     let group = ArgGroup::new("selection").required(true).multiple(true);
-    group.args(["id", "state", "queue", "kind", "reason", "input", "all"])
+    group.args([
+        "id",
+        "state",
+        "queue",
+        "kind",
+        "reason",
+        "input",
+        "concurrency_key",
+        "all",
+    ])
 }
 
 #[derive(Debug, Flags)]
 struct SelectionFlags {
     /// Id of a job
-    #[arg(conflicts_with_all = ["state", "queue", "kind", "reason", "input", "dry_run", "limit"])]
+    #[arg(conflicts_with_all = ["state", "queue", "kind", "reason", "input", "concurrency_key", "dry_run", "limit"])]
     id: Option<JobId>,
     #[command(flatten)]
     filter: FilterFlags,
@@ -130,6 +140,9 @@ struct FilterFlags {
     /// Input hash, as printed by `jobs get`
     #[arg(long)]
     input: Option<InputHash>,
+    /// Concurrency key of the jobs
+    #[arg(long, value_name = "KEY")]
+    concurrency_key: Option<ConcurrencyKey>,
 }
 
 impl FilterFlags {
@@ -140,6 +153,7 @@ impl FilterFlags {
             reason: self.reason,
             state: self.state,
             input: self.input,
+            concurrency_key: self.concurrency_key,
             blocked: None,
             within: None,
         }

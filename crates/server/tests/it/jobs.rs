@@ -205,8 +205,15 @@ async fn the_command_line_discards_and_cancels_more_jobs_than_one_step() {
         let jobs = vec![json!({"kind": "letter", "queue": "mail"}); 600];
         client.post("/v1/jobs/bulk", json!({"jobs": jobs})).await;
     }
+    let keyed = json!({"kind": "letter", "queue": "mail", "concurrency": {"key": "Ann"}});
+    client.post("/v1/jobs", keyed).await;
     for (arguments, expected) in [
         (&["discard", &dead[0]][..], "cancelled"),
+        (&["discard", "--concurrency-key", "Ann"], "0 discarded"),
+        (
+            &["cancel", "--queue", "mail", "--concurrency-key", "Ann"],
+            "\n1 cancelled",
+        ),
         (&["discard", "--all", "--dry-run"], "2 would be discarded"),
         (&["discard", "--reason", "permanent"], "2 discarded"),
         (

@@ -11,8 +11,8 @@ use super::queue::{
 };
 use crate::error::JobsError;
 use crate::model::{
-    Args, Claimed, Enqueued, Fence, InputHash, JobId, JobRow, Kind, NewJob, Policy, Priority,
-    QueueName, Rate, Reason, Settlement, Worker,
+    Args, Claimed, ConcurrencyKey, Enqueued, Fence, InputHash, JobId, JobRow, Kind, NewJob, Policy,
+    Priority, QueueName, Rate, Reason, Settlement, Worker,
 };
 use crate::rescue::RescueRules;
 use crate::states::State;
@@ -423,6 +423,8 @@ pub struct Filter {
     pub reason: Option<Reason>,
     /// Hash of the input.
     pub input: Option<InputHash>,
+    /// Concurrency key of the job.
+    pub concurrency_key: Option<ConcurrencyKey>,
     /// Whether the job is [blocked](JobRow::blocked). This is for lists; an action with it selects no jobs.
     pub blocked: Option<bool>,
     /// Queues that the caller may see.
@@ -462,6 +464,8 @@ pub struct Summary {
     pub input: InputHash,
     /// Number of failed attempts.
     pub failures: u32,
+    /// Concurrency key of the job, if it has one.
+    pub concurrency_key: Option<String>,
     /// Reason of a dead letter.
     pub reason: Option<Reason>,
 }

@@ -55,6 +55,7 @@ impl Search {
             ("kind", filter.kind.is_some()),
             ("reason", filter.reason.is_some()),
             ("input", filter.input.is_some()),
+            ("concurrency_key", filter.concurrency_key.is_some()),
             ("blocked", filter.blocked == Some(true)),
             ("unblocked", filter.blocked == Some(false)),
         ];

@@ -253,6 +253,7 @@ pub(super) fn summary(row: &impl Row) -> Result<Summary, StoreError> {
         state: state(columns.text()?)?,
         input: columns.input()?,
         failures: columns.count()?,
+        concurrency_key: columns.next()?,
         reason: columns.reason()?,
     })
 }

@@ -1,9 +1,46 @@
+use std::str::FromStr;
+
+use serde::Deserialize;
+
 use crate::error::Invalid;
 
 /// Maximum length of a concurrency key in bytes.
 pub const MAX_CONCURRENCY_KEY_BYTES: usize = 255;
 /// Highest limit for the jobs of a concurrency key.
 pub const MAX_CONCURRENCY: u16 = 1000;
+
+/// Name that the jobs of a [`Concurrency`] share. It has 1 to [`MAX_CONCURRENCY_KEY_BYTES`] bytes, and no control characters.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub struct ConcurrencyKey(String);
+
+impl ConcurrencyKey {
+    /// Returns the key as text.
+    #[must_use]
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl TryFrom<String> for ConcurrencyKey {
+    type Error = Invalid;
+
+    fn try_from(key: String) -> Result<Self, Invalid> {
+        let has_control_character = key.bytes().any(|byte| byte.is_ascii_control());
+        if has_control_character || !(1..=MAX_CONCURRENCY_KEY_BYTES).contains(&key.len()) {
+            return Err(Invalid::ConcurrencyKey);
+        }
+        Ok(Self(key))
+    }
+}
+
+impl FromStr for ConcurrencyKey {
+    type Err = Invalid;
+
+    fn from_str(key: &str) -> Result<Self, Invalid> {
+        Self::try_from(key.to_owned())
+    }
+}
 
 /// Limit for the jobs with one key that run at the same time in a queue, across all workers.
 ///
@@ -14,7 +51,7 @@ pub const MAX_CONCURRENCY: u16 = 1000;
 /// A handler whose lease has expired may still be running beside the next one. Let the system that it writes to reject old versions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Concurrency {
-    key: String,
+    key: ConcurrencyKey,
     max: u16,
 }
 
@@ -24,11 +61,7 @@ impl Concurrency {
     /// # Errors
     /// [`Invalid::ConcurrencyKey`], [`Invalid::ConcurrencyMax`].
     pub fn new(key: impl Into<String>, max: u16) -> Result<Self, Invalid> {
-        let key = key.into();
-        let has_control_character = key.bytes().any(|byte| byte.is_ascii_control());
-        if has_control_character || !(1..=MAX_CONCURRENCY_KEY_BYTES).contains(&key.len()) {
-            return Err(Invalid::ConcurrencyKey);
-        }
+        let key = ConcurrencyKey::try_from(key.into())?;
         if !(1..=MAX_CONCURRENCY).contains(&max) {
             return Err(Invalid::ConcurrencyMax);
         }
@@ -38,7 +71,7 @@ impl Concurrency {
     /// Returns the key.
     #[must_use]
     pub fn key(&self) -> &str {
-        &self.key
+        self.key.as_str()
     }
 
     /// Returns the number of jobs with the key that may run at the same time.

@@ -14,6 +14,7 @@ use crate::world::{SOON, each, merged};
 on_both_databases! {
     a_blocked_job_names_the_job_that_it_waits_for
     blocked_jobs_ask_for_the_workers_that_their_keys_and_rate_allow
+    jobs_are_listed_cancelled_and_retried_by_their_key
     jobs_with_an_idempotency_key_need_not_wait_for_a_sweep
     an_invalid_limit_enqueues_nothing
     a_schedule_whose_key_was_removed_is_stored_without_the_field
@@ -92,6 +93,39 @@ async fn blocked_jobs_ask_for_the_workers_that_their_keys_and_rate_allow(client:
     ] {
         let queues = client.get(&format!("/v1/queues?{query}")).await;
         assert_eq!(queues["workers_wanted"], expected, "{query}");
+    }
+}
+
+async fn jobs_are_listed_cancelled_and_retried_by_their_key(client: Client) {
+    let mut dead = Vec::new();
+    for more in [of_order(7), of_order(70), json!({})] {
+        let job = client.running(more).await;
+        client.fail(&job, &json!({"reason": "permanent"})).await;
+        dead.push(job["id"].clone());
+    }
+    let holder = client.enqueue(of_order(7)).await;
+    let blocked = client.enqueue(of_order(7)).await;
+    client.enqueue(of_order(70)).await;
+    client.enqueue(json!({})).await;
+
+    let listed = client.get("/v1/jobs?concurrency_key=order-7").await;
+    let expected = json!([blocked, holder, dead[0]]);
+    assert_eq!(each(&listed["items"], "/id"), expected);
+    let selection = json!({"filter": {"queue": "mail", "concurrency_key": "order-7"}});
+    let cancelled = client.post_as_admin("/v1/jobs/cancel", selection.clone());
+    assert_eq!(cancelled.ok().await["jobs"], json!([holder, blocked]));
+    let retried = client.post_as_admin("/v1/jobs/retry", selection).await;
+    let retried: Value = retried.json().await.unwrap();
+    assert_eq!(retried["jobs"], json!([dead[0]]));
+
+    // A script with an empty variable must not select the jobs of all tenants.
+    let selection = json!({"filter": {"queue": "mail", "concurrency_key": ""}});
+    let refused = client.post_as_admin("/v1/jobs/cancel", selection);
+    refused.invalid_at("/filter/concurrency_key").await;
+    for key in ["", "a%00"] {
+        let path = format!("/v1/jobs?concurrency_key={key}");
+        let status = client.world.get_as(&client.admin, &path).status().await;
+        assert_eq!(status, 400, "{key}");
     }
 }
 

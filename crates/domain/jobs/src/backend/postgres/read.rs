@@ -7,7 +7,7 @@ use super::convert::uuids;
 use crate::backend::page::{Search, paged};
 use crate::backend::{Filter, Page, Range, RunningAttempt, Sample, Scan, Summary, Throughput, row};
 use crate::error::corrupt;
-use crate::model::{Fence, JobId, JobRow, QueueName, Reason, Worker};
+use crate::model::{ConcurrencyKey, Fence, JobId, JobRow, QueueName, Reason, Worker};
 use crate::states::State;
 
 pub(super) static UNFINISHED: Statement =
@@ -74,6 +74,9 @@ fn bind(rendered: Rendered, search: &Search) -> Result<PgQuery, StoreError> {
             "kind" => query.bind(filter.kind.as_ref().map(|kind| kind.as_str().to_owned())),
             "reason" => query.bind(filter.reason.map(Reason::as_str)),
             "input" => query.bind(filter.input.map(|input| input.0)),
+            "concurrency_key" => {
+                query.bind(filter.concurrency_key.as_ref().map(ConcurrencyKey::as_str))
+            }
             "limit" => query.bind(i64::from(search.limit)),
             other => return Err(corrupt(format!("unknown parameter `{other}`"))),
         };

@@ -19,6 +19,7 @@ WHERE true
     AND queue = ANY ((SELECT :within::text[])::text[]) --? within
     AND kind = :kind --? kind
     AND input = :input --? input
+    AND concurrency_key = :concurrency_key --? concurrency_key
     AND blocked --? blocked
     AND NOT blocked --? unblocked
 ORDER BY id DESC

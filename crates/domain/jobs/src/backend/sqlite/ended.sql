@@ -13,5 +13,6 @@ WHERE true
     AND kind = :kind --? kind
     AND reason = :reason --? reason
     AND input = :input --? input
+    AND concurrency_key = :concurrency_key --? concurrency_key
 ORDER BY id DESC
 LIMIT :limit

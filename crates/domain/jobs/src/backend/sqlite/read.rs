@@ -10,7 +10,7 @@ use crate::backend::{
     Filter, Page, QueueDepth, Range, RunningAttempt, Sample, Scan, Summary, Throughput,
 };
 use crate::error::corrupt;
-use crate::model::{Fence, JobId, JobRow, Kind, QueueName, Reason, Worker};
+use crate::model::{ConcurrencyKey, Fence, JobId, JobRow, Kind, QueueName, Reason, Worker};
 use crate::states::State;
 
 pub(super) static UNFINISHED: Statement =
@@ -91,6 +91,7 @@ fn bind(
             "kind" => &filter.kind.as_ref().map(Kind::as_str),
             "reason" => &filter.reason.map(Reason::as_str),
             "input" => &filter.input.map(|input| input.0),
+            "concurrency_key" => &filter.concurrency_key.as_ref().map(ConcurrencyKey::as_str),
             "limit" => &search.limit,
             "now" => &now.as_micros(),
             other => return Err(corrupt(format!("unknown parameter `{other}`"))),

@@ -16,6 +16,7 @@ WHERE true
     AND instr(:within, ' ' || queue || ' ') > 0 --? within
     AND kind = :kind --? kind
     AND input = :input --? input
+    AND concurrency_key = :concurrency_key --? concurrency_key
     AND blocked --? blocked
     AND NOT blocked --? unblocked
 ORDER BY id DESC

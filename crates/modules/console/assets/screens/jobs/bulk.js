@@ -174,7 +174,7 @@ export async function changeMany(action, jobs) {
 }
 
 /** @param {Schemas["JobFilter"]} filter @param {Action} action */
-function describe({ queue, kind, state, reason }, { states }) {
+function describe({ queue, kind, state, reason, concurrency_key }, { states }) {
   const isRetrying = state === "waiting" && states.includes("dead");
   return facts({
     State: isRetrying
@@ -182,6 +182,7 @@ function describe({ queue, kind, state, reason }, { states }) {
       : (state ?? (states.includes("dead") ? "dead" : "unfinished")),
     Queue: queue ?? "any",
     Kind: kind ?? "any",
+    "Concurrency key": concurrency_key,
     Reason: reason,
   });
 }

@@ -140,7 +140,16 @@ export async function jobPage(view, id) {
       ],
       Queue: `${job.queue}, priority ${job.priority}`,
       "Concurrency key": job.concurrency && [
-        h("code", {}, job.concurrency.key),
+        h(
+          "a",
+          {
+            href: href(["jobs", "all"], {
+              queue: job.queue,
+              concurrency_key: job.concurrency.key,
+            }),
+          },
+          h("code", {}, job.concurrency.key),
+        ),
         `, ${number(job.concurrency.max)} at a time`,
       ],
       Failures: `${job.failures} of ${job.policy.max_attempts}`,

@@ -118,6 +118,7 @@ function jobs(view, control, valueOf, title) {
     /** @type {Schemas["JobFilter"]} */ ({
       queue: view.query.get("queue") ?? undefined,
       kind: view.query.get("kind") ?? undefined,
+      concurrency_key: view.query.get("concurrency_key") ?? undefined,
       ...valueOf(),
     });
   const selected = selection(filter, () => list.restart());
@@ -146,7 +147,10 @@ function jobs(view, control, valueOf, title) {
   });
   /** @param {{ target: HTMLInputElement }} event */
   function onchange({ target }) {
-    view.setQuery({ [target.name]: target.value.trim().toLowerCase() });
+    // A concurrency key can have capitals and spaces.
+    const isExact = target.name === "concurrency_key";
+    const value = isExact ? target.value : target.value.trim().toLowerCase();
+    view.setQuery({ [target.name]: value });
     selected.clear();
     list.restart();
   }
@@ -162,6 +166,12 @@ function jobs(view, control, valueOf, title) {
       }),
       queue.elements,
       kind.elements,
+      input("concurrency_key", {
+        type: "search",
+        placeholder: "Any concurrency key",
+        "aria-label": "Concurrency key",
+        value: view.query.get("concurrency_key"),
+      }),
       control,
     ),
     list,

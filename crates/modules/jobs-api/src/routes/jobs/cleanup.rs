@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use stanchion_jobs::backend::{Filter, SkipReason, Summary};
 use stanchion_jobs::cleanup::{Action, Plan, Selection};
-use stanchion_jobs::{Args, InputHash, JobId, Kind, MAX_PAGE, QueueName, Reason};
+use stanchion_jobs::{Args, ConcurrencyKey, InputHash, JobId, Kind, MAX_PAGE, QueueName, Reason};
 use stanchion_kernel::Uuid;
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::ContentProblems;
@@ -107,6 +107,10 @@ pub(crate) struct FilterInput {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, pattern = "^[0-9a-f]{64}$")]
     input: Option<String>,
+    /// Concurrency key of the job.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false, min_length = 1, max_length = 255)]
+    concurrency_key: Option<String>,
 }
 
 /// Result of one batch.
@@ -317,6 +321,10 @@ impl FilterInput {
         let queue = self.queue.map(|name| QueueName::new(&name)).transpose();
         let kind = self.kind.map(|name| Kind::new(&name)).transpose();
         let input = self.input.map(|text| text.parse::<InputHash>()).transpose();
+        let key = self
+            .concurrency_key
+            .map(ConcurrencyKey::try_from)
+            .transpose();
         let filter = Filter {
             state: self.state,
             queue: queue.map_err(|error| invalid("/queue", error.to_string()))?,
@@ -324,6 +332,7 @@ impl FilterInput {
             reason: self.reason,
             input: input
                 .map_err(|_| invalid("/input", "must have 64 hexadecimal digits".into()))?,
+            concurrency_key: key.map_err(|error| invalid("/concurrency_key", error.to_string()))?,
             blocked: None,
             within: None,
         };

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use stanchion_jobs::backend::Filter;
-use stanchion_jobs::{JobId, JobRow, Kind, QueueName, Reason};
+use stanchion_jobs::{ConcurrencyKey, JobId, JobRow, Kind, QueueName, Reason};
 use stanchion_kernel::Uuid;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{PageSize, Query, QueryParameters};
@@ -44,6 +44,9 @@ pub(crate) struct JobsQuery {
     /// Only jobs that ended for this reason
     #[param(value_type = Option<JobReason>, inline)]
     reason: Option<Reason>,
+    /// Only jobs with this concurrency key
+    #[param(value_type = Option<String>, min_length = 1, max_length = 255)]
+    concurrency_key: Option<ConcurrencyKey>,
     /// Only jobs that wait for a place of their concurrency key, or with `false` only the others
     blocked: Option<bool>,
     /// Maximum number of jobs; default 50
@@ -57,8 +60,11 @@ pub(crate) struct JobsQuery {
 
 impl QueryParameters for JobsQuery {
     fn error_detail(name: &str) -> Option<String> {
-        matches!(name, "state" | "queue" | "kind" | "reason" | "blocked")
-            .then(|| format!("invalid {name}"))
+        matches!(
+            name,
+            "state" | "queue" | "kind" | "reason" | "concurrency_key" | "blocked"
+        )
+        .then(|| format!("invalid {name}"))
     }
 }
 
@@ -79,6 +85,7 @@ pub(crate) async fn list_jobs(
         queue: query.queue,
         kind: query.kind,
         input: None,
+        concurrency_key: query.concurrency_key,
         blocked: query.blocked,
         within: only_queues(&caller),
     };

@@ -226,6 +226,19 @@ exports.jobs = async (user) => {
   await user.audit();
   await user.link(first.id.slice(-8)).click();
   await user.sees(first.id);
+
+  // The key leads to its jobs, which can be cancelled without the others of their queue.
+  const other = await enqueue("other", { kind: "other", queue: "erp" });
+  await user.link(HOSTILE).click();
+  await user.page.getByLabel("Select this page").check();
+  await user.press("Select all that match");
+  await user.audit();
+  await user.press("Cancel selected");
+  await user.confirm("Cancel 31 jobs");
+  await user.until(
+    "/v1/jobs?queue=erp&state=waiting",
+    ({ items }) => items.length === 1 && items[0].id === other.id,
+  );
 };
 
 exports.limits = async (user) => {
