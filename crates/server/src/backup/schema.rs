@@ -22,8 +22,6 @@ pub(crate) const SCHEMA: Schema = Schema {
         "stanchion_guard_servers",
         "stanchion_incident_incidents",
         "stanchion_incident_lease",
-        "stanchion_limiter_buckets",
-        "stanchion_limiter_histories",
         "stanchion_limiter_servers",
         "stanchion_store_collection_pauses",
         "stanchion_store_heartbeats",

@@ -1,6 +1,7 @@
 //! Backups of a running server, and their restores to both databases.
 
 mod interrupted;
+mod quotas;
 mod recovery;
 
 use std::collections::BTreeMap;
@@ -20,18 +21,16 @@ use crate::process::{Arguments as _, DEADLINE, fail, finish, new_key, stanchion,
 use crate::server::{Server, photo, status};
 use crate::site::Site;
 
-const SCOPES: &str = "catalog:read,catalog:write,stock:read,stock:write,jobs:admin,jobs:enqueue,jobs:work,limits:admin,ops";
+const SCOPES: &str = "catalog:read,catalog:write,stock:read,stock:write,jobs:admin,jobs:enqueue,jobs:work,limits:admin,limits:check,ops";
 
 const SHOP: &str = "sqlite:shop.db";
 
 /// Tables without rows in each backup.
-const NOT_IN_BACKUPS: [&str; 14] = [
+const NOT_IN_BACKUPS: [&str; 12] = [
     "stanchion_events_attempts",
     "stanchion_guard_servers",
     "stanchion_incident_incidents",
     "stanchion_incident_lease",
-    "stanchion_limiter_buckets",
-    "stanchion_limiter_histories",
     "stanchion_limiter_servers",
     "stanchion_server_last_backup",
     "stanchion_store_collection_pauses",

@@ -61,3 +61,6 @@ INSERT INTO stanchion_stock_sales_settings (id, time_zone) VALUES (1, 'Europe/Be
 INSERT OR REPLACE INTO stanchion_stock_times_on_sale
 SELECT coalesce(f.sku, s.sku), coalesce(f.epoch, s.epoch), s.sku, 1000000, 1700000000, '{"1600000000":60}', 60, 1600000000
 FROM stanchion_stock_stock AS s LEFT JOIN stanchion_stock_former_skus AS f ON f.present_sku = s.sku AND f.position = 0;
+-- The bucket of a deleted limit, which no server reads, or prunes before the year 2100.
+INSERT INTO stanchion_limiter_buckets (id, state, full_at_us, used_until_us)
+VALUES (CAST('gone#1:Zoë' AS BLOB), randomblob(40), 4102444800000000, 4102444800000000);
