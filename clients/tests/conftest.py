@@ -43,18 +43,19 @@ class Queue:
     def __init__(self, client, log):
         self.client, self.log, self.name, self.process = client, log, f"q{uuid.uuid4().hex}", None
 
-    def start(self, url=os.environ["BASE"], key=os.environ["KEY"], lease=60, grace=600, concurrency=4):
-        arguments = map(str, [url, key, self.name, lease, grace, concurrency])
+    def start(self, url=os.environ["BASE"], key=os.environ["KEY"], lease=60, grace=600, concurrency=4, stuck=600):
+        arguments = map(str, [url, key, self.name, lease, grace, concurrency, stuck])
         self.launch([*os.environ["WORKER"].split(), *arguments])
 
     def launch(self, command, **options):
         with self.log.open("w") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True, **options)
 
-    def enqueue(self, kind, policy=None, **args):
+    def enqueue(self, kind, policy=None, key=None, **args):
         # On a busy machine, a short lease can expire several times in a row.
         policy = {"max_lost_leases": 100, **(policy or {})}
-        return self.client.enqueue_job({"queue": self.name, "kind": kind, "args": args, "policy": policy})["id"]
+        job = {"queue": self.name, "kind": kind, "args": args, "policy": policy}
+        return self.client.enqueue_job({**job, "concurrency": {"key": key}} if key else job)["id"]
 
     def begin(self, kind, **args):
         id = self.enqueue(kind, **args)

@@ -10,6 +10,8 @@ import httpx
 
 from waiting import eventually
 
+SHORT_TIMEOUT = {"max_attempts": 1, "timeout_seconds": 1}
+
 
 def test_each_end_of_a_handler_is_reported(queue):
     greeting, flaky, snoozed = queue.enqueue("greet", name="Ann"), queue.enqueue("flaky"), queue.enqueue("snooze")
@@ -133,6 +135,62 @@ def test_jobs_return_to_the_queue_after_the_grace_period_even_if_their_handler_h
     queue.stop()
     for job in map(queue.client.get_job, ids):
         assert (job["state"], job["failures"], job["lost_leases"]) == ("waiting", 0, 0)
+
+
+def assert_outlasts_heartbeats(queue, proxy, id, count):
+    """Check that a job is still running after this many further heartbeats."""
+    expected = len(proxy.seen()) + count
+    eventually(lambda: len(proxy.seen()) >= expected or queue.client.get_job(id)["state"] != "running")
+    assert queue.client.get_job(id)["state"] == "running"
+
+
+def test_a_handler_keeps_its_concurrency_key_after_its_timeout(queue, faults, tmp_path):
+    proxy = faults("/heartbeat$", lease=1)
+    queue.start(url=proxy.url, lease=600)
+    slow = queue.begin("until-file", policy=SHORT_TIMEOUT, key="order-7", file=str(tmp_path / "go"))
+    following = queue.enqueue("greet", key="order-7", name="Ann")
+    queue.wait_for_line(f"{slow} timed out")
+    assert_outlasts_heartbeats(queue, proxy, slow, 3)
+    assert queue.client.get_job(following)["blocked_by"] == slow
+    (tmp_path / "go").touch()
+    queue.job(following, state="completed")
+    queue.job(slow, state="dead", reason="timeout", lost_leases=0)
+
+
+def test_a_stuck_handler_gives_up_its_concurrency_key(queue):
+    queue.start(stuck=1)
+    stuck = queue.begin("stuck", policy=SHORT_TIMEOUT, key="order-7")
+    queue.job(queue.enqueue("greet", key="order-7", name="Ann"), state="completed")
+    queue.job(stuck, state="dead", reason="timeout", lost_leases=0)
+
+
+def test_a_handler_keeps_its_concurrency_key_in_a_shutdown_without_a_failure(queue, faults, tmp_path):
+    proxy = faults("/heartbeat$", lease=1)
+    # With a free slot, a waiting claim would delay the shutdown.
+    queue.start(url=proxy.url, lease=600, grace=0, concurrency=1)
+    slow = queue.begin("until-file", key="order-7", file=str(tmp_path / "go"))
+    queue.process.terminate()
+    # They take longer than the two seconds that handlers get to unwind.
+    assert_outlasts_heartbeats(queue, proxy, slow, 12)
+    (tmp_path / "go").touch()
+    assert queue.process.wait(120) == 0
+    queue.job(slow, state="waiting", failures=0, lost_leases=0)
+
+
+def test_a_shutdown_does_not_wait_forever_for_a_handler_with_a_concurrency_key(queue, faults):
+    queue.start(url=faults("/fail$", "503").url, grace=0, stuck=2)
+    stuck = queue.begin("stuck", key="order-7")
+    queue.stop()
+    queue.job(stuck, state="waiting", failures=0, lost_leases=0)
+
+
+def test_a_job_with_a_concurrency_key_outlives_a_heartbeat_that_reaches_an_older_server(queue, faults):
+    problem = json.dumps({"type": "/problems/validation", "title": "Unknown field", "status": 422})
+    proxy = faults("/heartbeat$", [422, {"content-type": "application/problem+json"}, problem], lease=1)
+    queue.start(url=proxy.url, lease=600)
+    id = queue.begin("slow", key="order-7", seconds=600)
+    queue.job(id, progress={"percent": 50, "message": "working"})
+    assert [json.loads(request["body"]).get("keep_key") for request in proxy.seen()[:2]] == [True, None]
 
 
 def test_reports_are_repeated_until_the_server_has_them(queue, faults):

@@ -1,6 +1,7 @@
 """The worker for ../test_worker.py."""
 
 import asyncio
+import os
 import signal
 import sys
 import threading
@@ -12,7 +13,7 @@ from typing import Any
 from stanchion import Stanchion
 from stanchion.worker import Handler, PermanentError, RetryError, RunningJob, Snooze, Worker
 
-url, key, queue, lease, grace, concurrency = sys.argv[1:]
+url, key, queue, lease, grace, concurrency, stuck_seconds = sys.argv[1:]
 barrier = threading.Barrier(int(concurrency))
 
 
@@ -75,6 +76,13 @@ def stuck(job: RunningJob) -> None:
     time.sleep(600)
 
 
+def until_file(job: RunningJob) -> None:
+    begin(job)
+    while not os.path.exists(job.args["file"]):
+        time.sleep(0.05)
+    job.check()
+
+
 def until_stopping(job: RunningJob) -> None:
     begin(job)
     while not worker._is_stopping():
@@ -96,6 +104,7 @@ handlers: dict[str, Handler] = {
     "slow": slow,
     "blocking": blocking,
     "stuck": stuck,
+    "until-file": until_file,
     "until-stopping": until_stopping,
     "together": lambda job: barrier.wait(),
 }
@@ -116,6 +125,7 @@ worker = Worker(
     around=lambda job: suppress(BaseException) if "hook" in (job.args or {}) else nullcontext(),
     lease_seconds=int(lease),
     grace_seconds=float(grace),
+    stuck_seconds=float(stuck_seconds),
     report_timeout=100,
     concurrency=int(concurrency),
 )

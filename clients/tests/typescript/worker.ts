@@ -1,11 +1,12 @@
 // The worker for ../test_worker.py.
 
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Stanchion } from "stanchion-client";
 import { PermanentError, RetryError, type RunningJob, Snooze, Worker } from "stanchion-client/worker";
 
-const [url = "", apiKey, queue = "", lease, grace, concurrency] = process.argv.slice(2);
+const [url = "", apiKey, queue = "", lease, grace, concurrency, stuck] = process.argv.slice(2);
 const begin = (job: RunningJob) => console.log(`begins ${job.id}`);
 
 async function slow(job: RunningJob<{ seconds: number }>) {
@@ -27,6 +28,7 @@ await new Worker(new Stanchion(url, { apiKey }), {
   queue,
   leaseSeconds: Number(lease),
   graceSeconds: Number(grace),
+  stuckSeconds: Number(stuck),
   reportTimeoutMs: 100_000,
   concurrency: Number(concurrency),
   // The types forbid these mistakes, but JavaScript does not.
@@ -60,6 +62,11 @@ await new Worker(new Stanchion(url, { apiKey }), {
     slow,
     blocking: slow,
     stuck: (job) => new Promise(() => begin(job)),
+    async "until-file"(job) {
+      begin(job);
+      while (!existsSync(job.args.file)) await sleep(50);
+      job.signal.throwIfAborted();
+    },
     async "until-stopping"(job) {
       const stopping = once(process, "SIGTERM");
       begin(job);

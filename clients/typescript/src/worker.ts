@@ -2,12 +2,15 @@
 //
 // A job keeps its slot until its handler has ended and the server has its report. A claim is never aborted, because its response may
 // already carry jobs, which would then count as crashed. Claims wait only briefly instead.
+//
+// A timeout or a shutdown can decide a job's outcome while its handler is still running. If the job has a concurrency key, the report would
+// let another attempt start beside that handler, so it waits for the handler, and the heartbeats continue.
 
 import { setMaxListeners } from "node:events";
 import { hostname } from "node:os";
 import { types } from "node:util";
 import type { Stanchion } from "./client.js";
-import { isOutage, LeaseLostError, NotFoundError, ProblemError, problemError } from "./errors.js";
+import { isOutage, LeaseLostError, NotFoundError, ProblemError, problemError, ValidationError } from "./errors.js";
 import type { ClaimedJob, CompletedJob, Completion, FailedJob, FailInput, ProgressInput } from "./generated/schema.js";
 import type { Handler, RunningJob } from "./job.js";
 import { asResult, clamp, describe, truncate } from "./outcomes.js";
@@ -92,7 +95,10 @@ export interface WorkerOptions {
   leaseSeconds?: number;
   /** Time that running jobs get to finish in a shutdown; default 20. */
   graceSeconds?: number;
-  /** Time after a job's timeout at which a handler that is still running counts as stuck; default 30. */
+  /**
+   * Time after a job's timeout at which a handler that is still running counts as stuck; default 30. It is also the longest time for which
+   * such a handler keeps its concurrency key, after a timeout or in a shutdown.
+   */
   stuckSeconds?: number;
   /** Number of stuck handlers at which the worker shuts down; by default half of `concurrency`. `Infinity` means never. */
   maxStuck?: number;
@@ -111,8 +117,10 @@ type Outcome = { result: unknown } | Failure;
 class Attempt {
   /** Controls the handler's signal. */
   readonly controller = new AbortController();
-  /** Aborts when the worker no longer waits for the handler. */
+  /** Aborts when the timeout no longer applies, because the handler has ended or a shutdown has given up on it. */
   readonly released = new AbortController();
+  /** Aborts when the handler has returned or thrown. */
+  readonly ended = new AbortController();
   readonly reported = new AbortController();
   readonly deadline: number;
   /** Comes from the handler, a timeout, a lost lease or a shutdown, whichever calls `settle` first. */
@@ -120,13 +128,16 @@ class Attempt {
   settle: (outcome: Outcome) => void = () => {};
   progress: ProgressInput | null = null;
   isLost = false;
+  /** Whether the job has a concurrency key, and the server lets its heartbeats keep it beyond the timeout. */
+  keepsKey: boolean;
 
   constructor(readonly claimed: ClaimedJob) {
+    this.keepsKey = claimed.can_keep_key ?? false;
     this.deadline = performance.now() + claimed.timeout_seconds * 1000;
     this.outcome = new Promise((resolve) => (this.settle = resolve));
   }
 
-  /** Ends the attempt without waiting for its handler. */
+  /** Decides the attempt's outcome without waiting for its handler. */
   abandon(failure: Failure, reason?: unknown): void {
     this.settle(failure);
     this.controller.abort(reason);
@@ -146,7 +157,7 @@ export class Worker {
   #isCompleting = false;
   /** Announces a free slot or the shutdown. */
   #wakeup = new AbortController();
-  /** Time at which a stopping worker no longer repeats reports. */
+  /** Time at which a stopping worker no longer repeats reports, except for those that had to wait for their handler. */
   #deadline = Infinity;
   #isWorking = false;
   #isConnected = false;
@@ -280,6 +291,7 @@ export class Worker {
     void this.#renew(attempt);
     void this.#handle({ ...claimed, signal: attempt.controller.signal, progress }).then(async (outcome) => {
       attempt.settle(outcome);
+      attempt.ended.abort();
       attempt.released.abort();
       this.#stuck.delete(attempt);
       await reported;
@@ -291,6 +303,7 @@ export class Worker {
   async #finish(attempt: Attempt): Promise<void> {
     const { claimed } = attempt;
     const outcome = await attempt.outcome;
+    if (attempt.keepsKey && !attempt.isLost) await sleep(Math.min(this.#options.stuckSeconds * 1000, MAX_TIMER_MS), attempt.ended.signal);
     if (attempt.isLost) {
       this.#options.logger.warn(`${claimed.kind} ${claimed.id}: lease lost`);
     } else {
@@ -375,6 +388,7 @@ export class Worker {
   /**
    * Sends at least three heartbeats in each lease period. A pause starts before its request, so that a slow one does not delay the next.
    * They end just before the timeout. A later one would fail the attempt, even if it has finished and only waits for its report.
+   * Those that keep a concurrency key go on until the handler counts as stuck.
    */
   async #renew(attempt: Attempt): Promise<void> {
     const { signal } = attempt.reported;
@@ -388,7 +402,8 @@ export class Worker {
       const due = began + (hasFailed ? longestPause : pause);
       await sleep(clamp(due - performance.now(), PROGRESS_MS), signal);
       const now = performance.now();
-      if (signal.aborted || now >= attempt.deadline - Math.min(pause, PROGRESS_MS)) return;
+      const end = attempt.deadline + (attempt.keepsKey ? this.#options.stuckSeconds * 1000 : 0);
+      if (signal.aborted || now >= end - Math.min(pause, PROGRESS_MS)) return;
       if (now >= due || (attempt.progress !== progress && !hasFailed)) {
         began = now;
         progress = attempt.progress;
@@ -400,15 +415,20 @@ export class Worker {
 
   /** Returns whether the server has responded. */
   async #sendHeartbeat(attempt: Attempt, timeoutMs: number): Promise<boolean> {
-    const { claimed, progress } = attempt;
+    const { claimed, progress, keepsKey } = attempt;
     const { signal } = attempt.reported;
     try {
-      const heartbeat = { attempt: claimed.attempt, lease: claimed.lease, progress };
+      const heartbeat = { attempt: claimed.attempt, lease: claimed.lease, progress, ...(keepsKey && { keep_key: true }) };
       const response = await this.#stanchion.extendJobLease(claimed.id, heartbeat, { ...ONCE, timeoutMs, signal });
       checkResponse(typeof response?.cancel_requested === "boolean");
       if (response.cancel_requested) attempt.controller.abort(new Error("the job was cancelled"));
       return true;
     } catch (error) {
+      // During an upgrade, a heartbeat can reach an older server than the claim did.
+      if (keepsKey && error instanceof ValidationError) {
+        attempt.keepsKey = false;
+        return this.#sendHeartbeat(attempt, timeoutMs);
+      }
       attempt.isLost = isLost(error);
       if (attempt.isLost) attempt.abandon({ reason: "given_back" }, error);
       else if (!signal.aborted) this.#options.logger.warn(`cannot renew the lease of ${claimed.id}: ${error}`);
@@ -418,7 +438,7 @@ export class Worker {
 
   /** Repeats a report until the server has it. That is safe, because the lease lets the server apply it only once. */
   async #report({ id, kind, attempt, lease }: ClaimedJob, outcome: Outcome): Promise<void> {
-    const deadline = performance.now() + REPORT_MS;
+    const began = performance.now();
     for (let failures = 0; ; failures += 1) {
       try {
         const report = { attempt, lease };
@@ -431,7 +451,8 @@ export class Worker {
         return;
       } catch (error) {
         const isRejected = isRefusal(error) && [400, 413, 422].includes(error.status) && failures > 0;
-        const left = Math.min(deadline, this.#deadline) - performance.now();
+        const shutdownEnds = Math.max(this.#deadline, began + UNWIND_MS);
+        const left = Math.min(began + REPORT_MS, shutdownEnds) - performance.now();
         if (isRejected && "result" in outcome && outcome.result !== null) {
           this.#options.logger.warn(`${kind} ${id} is completed without its result: ${error}`);
           outcome = { result: null };

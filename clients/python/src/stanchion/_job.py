@@ -44,6 +44,8 @@ class RunningJob(Generic[Args]):
         """All fields of the claim, such as `traceparent`."""
         self._progress: ProgressInput | None = None
         self._deadline = time.monotonic() + claimed["timeout_seconds"]
+        # The job has a concurrency key, and the server lets its heartbeats keep it beyond the timeout.
+        self._keeps_key = claimed.get("can_keep_key", False)
         self._is_lost = False
         self._is_stuck = False
         self._thread_id = 0

@@ -685,8 +685,8 @@ class Operations(Transport):
     def extend_job_lease(self, id: str, body: types.HeartbeatInput, **options: Unpack[RequestOptions]) -> types.HeartbeatResult:
         """Extend a job's lease (`POST /v1/jobs/{id}/heartbeat`).
 
-        Requires the job's lease. Send a heartbeat well before the lease expires. A lease cannot be extended beyond the attempt's
-        timeout: the attempt then ends as a timeout, and the response is 409 `lease-lost`."""
+        Requires the job's lease. Send a heartbeat well before the lease expires. A heartbeat after the attempt's timeout ends the
+        attempt as a timeout and gets 409 `lease-lost`, unless it keeps the job's concurrency key with `keep_key`."""
         return cast(
             "types.HeartbeatResult", self._send(Route("POST", f"/v1/jobs/{segment(id)}/heartbeat", "safe", "json", body=body), options)
         )
@@ -3304,8 +3304,8 @@ class AsyncOperations(AsyncTransport):
     async def extend_job_lease(self, id: str, body: types.HeartbeatInput, **options: Unpack[RequestOptions]) -> types.HeartbeatResult:
         """Extend a job's lease (`POST /v1/jobs/{id}/heartbeat`).
 
-        Requires the job's lease. Send a heartbeat well before the lease expires. A lease cannot be extended beyond the attempt's
-        timeout: the attempt then ends as a timeout, and the response is 409 `lease-lost`."""
+        Requires the job's lease. Send a heartbeat well before the lease expires. A heartbeat after the attempt's timeout ends the
+        attempt as a timeout and gets 409 `lease-lost`, unless it keeps the job's concurrency key with `keep_key`."""
         return cast(
             "types.HeartbeatResult",
             await self._send(Route("POST", f"/v1/jobs/{segment(id)}/heartbeat", "safe", "json", body=body), options),

@@ -582,7 +582,11 @@ class ClaimedJob(TypedDict):
     """
     timeout_seconds: float
     """
-    Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout.
+    Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout, unless it keeps a concurrency key.
+    """
+    can_keep_key: NotRequired[bool]
+    """
+    `true` if the job has a concurrency key, which heartbeats can keep beyond the timeout with `keep_key`. Otherwise it is absent.
     """
     lease_seconds: float
     """
@@ -5018,6 +5022,11 @@ class HeartbeatInput(TypedDict):
     New duration of the lease, starting now; by default the lease keeps its duration.
     """
     progress: NotRequired[ProgressInput | None]
+    keep_key: NotRequired[bool]
+    """
+    Extends the lease for up to an hour beyond the timeout, so that the job keeps its concurrency key while its handler is still
+    running. Report the timeout with `fail` when the handler has ended. Send this only if the claimed job has `can_keep_key`.
+    """
 
 
 class HistoryEntry(CatalogChange):

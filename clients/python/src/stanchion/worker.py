@@ -3,6 +3,9 @@
 A job keeps its slot until its handler has ended and the server has its report. Its handler, its heartbeats and its timeout each have a
 thread, so none of them can delay the others by blocking. A claim is never aborted, because its response may already carry jobs, which would
 then count as crashed. Claims wait only briefly instead.
+
+A timeout or a shutdown can decide a job's outcome while its handler is still running. If the job has a concurrency key, the report would
+let another attempt start beside that handler, so it waits for the handler, and the heartbeats continue.
 """
 
 import asyncio
@@ -19,7 +22,7 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import Any, Literal, TypedDict
 
 from ._client import Stanchion
-from ._errors import LeaseLostError, NotFoundError, ProblemError, is_outage, problem_error
+from ._errors import LeaseLostError, NotFoundError, ProblemError, ValidationError, is_outage, problem_error
 from ._job import Handler, RunningJob, Stopped
 from ._outcomes import as_result, clamp, describe
 from ._process import ForkBoundary, exit_after, reset_in_children, stop_on_signal
@@ -94,7 +97,8 @@ class Worker:
         concurrency: Maximum number of jobs that run at once.
         lease_seconds: Time after which the jobs of a dead worker run again.
         grace_seconds: Time that running jobs get to finish in a shutdown.
-        stuck_seconds: Time after a job's timeout at which a handler that is still running counts as stuck.
+        stuck_seconds: Time after a job's timeout at which a handler that is still running counts as stuck. It is also the longest time for
+            which such a handler keeps its concurrency key, after a timeout or in a shutdown.
         max_stuck: Number of stuck handlers at which the worker shuts down; by default half of `concurrency`. `math.inf` means never.
         report_timeout: Timeout in seconds for each attempt to report an outcome. A shutdown can exceed its grace period by this much.
         name: Name of this process, which no other process may share; by default the host name and the process id.
@@ -235,9 +239,11 @@ class Worker:
         self.stop()
         for job in self._wait(is_idle, self._grace_ends - time.monotonic()):
             job._stop()
-        for job in self._wait(is_idle, UNWIND_SECONDS):
+        remaining = self._wait(is_idle, UNWIND_SECONDS)
+        for job in remaining:
             self._abandon(job, job._failure("given_back"))
-        self._wait(lambda: all(job._reported.is_set() for job in self._running), UNWIND_SECONDS + self._report_timeout)
+        key_seconds = self._stuck_seconds if any(job._keeps_key for job in remaining) else 0
+        self._wait(lambda: all(job._reported.is_set() for job in self._running), key_seconds + UNWIND_SECONDS + self._report_timeout)
 
     def _claim_jobs(self) -> None:
         name = self._name or f"{socket.gethostname()}-{os.getpid()}"
@@ -363,7 +369,8 @@ class Worker:
     def _renew(self, job: RunningJob) -> None:
         """Send at least three heartbeats in each lease period. A pause starts before its request, so a slow one does not delay the next.
 
-        They end just before the timeout. A later one would fail the attempt, even if it has finished and only waits for its report.
+        They end just before the timeout. A later one would fail the attempt, even if it has finished and only waits for its report. Those
+        that keep a concurrency key go on until the handler counts as stuck.
         """
         longest_pause = job.claimed["lease_seconds"] / 3
         pause = min(longest_pause, HEARTBEAT_SECONDS)
@@ -375,7 +382,8 @@ class Worker:
             due = began + (longest_pause if has_failed else pause)
             is_reported = job._reported.wait(min(PROGRESS_SECONDS, due - time.monotonic()))
             now = time.monotonic()
-            if is_reported or now >= job._deadline - min(pause, PROGRESS_SECONDS):
+            end = job._deadline + (self._stuck_seconds if job._keeps_key else 0)
+            if is_reported or now >= end - min(pause, PROGRESS_SECONDS):
                 return
             if now >= due or (job._progress != progress and not has_failed):
                 began = now
@@ -386,6 +394,8 @@ class Worker:
     def _send_heartbeat(self, job: RunningJob, timeout: float) -> bool:
         """Return whether the server has responded."""
         heartbeat: HeartbeatInput = {"attempt": job.attempt, "lease": job.claimed["lease"], "progress": job._progress}
+        if job._keeps_key:
+            heartbeat["keep_key"] = True
         try:
             response = self._stanchion.extend_job_lease(job.id, heartbeat, max_retries=0, timeout=timeout)
             if required_field(response, "cancel_requested", bool):
@@ -394,18 +404,24 @@ class Worker:
             job._is_lost = True
             self._abandon(job, job._failure("given_back"))
         except Exception as error:
+            # During an upgrade, a heartbeat can reach an older server than the claim did.
+            if job._keeps_key and isinstance(error, ValidationError):
+                job._keeps_key = False
+                return self._send_heartbeat(job, timeout)
             logger.warning("cannot renew the lease of %s: %s", job.id, error)
             return False
         return True
 
     def _abandon(self, job: RunningJob, failure: FailInput) -> None:
-        """End the attempt without waiting for its handler, unless it already has an outcome."""
+        """Decide the attempt's outcome without waiting for its handler, unless it already has one."""
         if job._reporter.acquire(blocking=False):
             job._stop()
             _in_thread(self._finish, job, failure)
 
     def _finish(self, job: RunningJob, outcome: Completion | FailInput) -> None:
         try:
+            if job._keeps_key and not job._is_lost:
+                job._ended.wait(self._stuck_seconds)
             if job._is_lost:
                 logger.warning("%s %s: lease lost", job.kind, job.id)
             else:
@@ -422,7 +438,7 @@ class Worker:
 
     def _report(self, job: RunningJob, outcome: Any) -> None:
         """Repeat a report until the server has it. That is safe, because the lease lets the server apply it only once."""
-        deadline, failures = time.monotonic() + REPORT_SECONDS, 0
+        began, failures = time.monotonic(), 0
         while True:
             try:
                 response: object
@@ -442,7 +458,8 @@ class Worker:
                 is_invalid = isinstance(error, ProblemError) and error.status in (400, 413, 422)
                 is_rejected = is_invalid and _is_refusal(error) and failures > 0
                 was_stopping = self._is_stopping()
-                left = min(deadline, self._grace_ends + 2 * UNWIND_SECONDS) - time.monotonic()
+                shutdown_ends = max(self._grace_ends + UNWIND_SECONDS, began) + UNWIND_SECONDS
+                left = min(began + REPORT_SECONDS, shutdown_ends) - time.monotonic()
                 if is_rejected and outcome.get("result") is not None:
                     logger.warning("%s %s is completed without its result: %s", job.kind, job.id, error)
                     outcome = {**outcome, "result": None}

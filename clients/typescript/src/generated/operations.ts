@@ -563,8 +563,8 @@ export class Operations extends Transport {
   /**
    * Extend a job's lease (`POST /v1/jobs/{id}/heartbeat`).
    *
-   * Requires the job's lease. Send a heartbeat well before the lease expires. A lease cannot be extended beyond the attempt's timeout:
-   * the attempt then ends as a timeout, and the response is 409 `lease-lost`.
+   * Requires the job's lease. Send a heartbeat well before the lease expires. A heartbeat after the attempt's timeout ends the attempt
+   * as a timeout and gets 409 `lease-lost`, unless it keeps the job's concurrency key with `keep_key`.
    */
   extendJobLease(id: string, body: schema.HeartbeatInput, options?: RequestOptions): Promise<schema.HeartbeatResult> {
     return this.send({ method: "POST", path: `/v1/jobs/${segment(id)}/heartbeat`, retry: "safe", returns: "json", body }, options);

@@ -812,8 +812,8 @@ export interface paths {
         put?: never;
         /**
          * Extend a job's lease
-         * @description Requires the job's lease. Send a heartbeat well before the lease expires. A lease cannot be extended beyond the attempt's timeout: the
-         *     attempt then ends as a timeout, and the response is 409 `lease-lost`.
+         * @description Requires the job's lease. Send a heartbeat well before the lease expires. A heartbeat after the attempt's timeout ends the attempt as a
+         *     timeout and gets 409 `lease-lost`, unless it keeps the job's concurrency key with `keep_key`.
          */
         post: operations["extend_job_lease"];
         delete?: never;
@@ -3707,9 +3707,11 @@ export interface components {
             max_attempts: number;
             /**
              * Format: double
-             * @description Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout.
+             * @description Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout, unless it keeps a concurrency key.
              */
             timeout_seconds: number;
+            /** @description `true` if the job has a concurrency key, which heartbeats can keep beyond the timeout with `keep_key`. Otherwise it is absent. */
+            can_keep_key?: boolean;
             /**
              * Format: double
              * @description Duration of the lease. Send a heartbeat well before it expires.
@@ -4493,6 +4495,11 @@ export interface components {
              */
             lease_seconds?: number | null;
             progress?: components["schemas"]["ProgressInput"] | null;
+            /**
+             * @description Extends the lease for up to an hour beyond the timeout, so that the job keeps its concurrency key while its handler is still
+             *     running. Report the timeout with `fail` when the handler has ended. Send this only if the claimed job has `can_keep_key`.
+             */
+            keep_key?: boolean;
         };
         /** @description Response to a heartbeat. */
         HeartbeatResult: {

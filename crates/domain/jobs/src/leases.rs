@@ -8,12 +8,17 @@ use tokio_util::sync::CancellationToken;
 
 use crate::backend::Heartbeat;
 use crate::ending::StopReason;
-use crate::model::{Fence, Progress};
+use crate::model::{Claimed, Fence, Progress};
+
+/// Time after its timeout for which a handler that blocks its thread keeps its concurrency key. Any other handler is dropped at once.
+const KEY_OVERRUN: Duration = Duration::from_secs(30);
 
 /// Lease of a job that this worker holds.
 #[derive(Debug)]
 pub(crate) struct HeldLease {
     fence: Fence,
+    /// Time after the timeout for which the lease is still renewed.
+    overrun: Duration,
     stop: CancellationToken,
     stop_reason: OnceLock<StopReason>,
     state: Mutex<State>,
@@ -21,7 +26,7 @@ pub(crate) struct HeldLease {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Monotonic time of the timeout, after which the lease is not renewed.
+    /// Monotonic time of the timeout.
     until: Option<Duration>,
     /// Progress that was not stored yet.
     progress: Option<Progress>,
@@ -61,9 +66,11 @@ impl HeldLease {
     /// Returns the heartbeat to send; `None` if the lease must not be renewed. A handler whose timeout has passed is asked to stop.
     fn heartbeat(&self, now: Duration) -> Option<Heartbeat> {
         let mut state = lock(&self.state);
-        if state.until.is_some_and(|until| until <= now) {
+        if let Some(late) = state.until.and_then(|until| now.checked_sub(until)) {
             self.stop(StopReason::TimedOut);
-            return None;
+            if late >= self.overrun {
+                return None;
+            }
         }
         (self.stop_reason() != Some(StopReason::Lost)).then(|| Heartbeat {
             fence: self.fence,
@@ -77,9 +84,16 @@ impl HeldLease {
 pub(crate) struct HeldLeases(Mutex<HashMap<Fence, Arc<HeldLease>>>);
 
 impl HeldLeases {
-    pub(crate) fn add(&self, fence: Fence) -> Arc<HeldLease> {
+    pub(crate) fn add(&self, claimed: &Claimed) -> Arc<HeldLease> {
+        let fence = claimed.fence;
+        let overrun = if claimed.has_concurrency_key {
+            KEY_OVERRUN
+        } else {
+            Duration::ZERO
+        };
         let lease = Arc::new(HeldLease {
             fence,
+            overrun,
             stop: CancellationToken::new(),
             stop_reason: OnceLock::new(),
             state: Mutex::default(),
@@ -120,4 +134,24 @@ impl HeldLeases {
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_job_with_a_key_is_renewed_for_a_while_after_its_timeout() {
+        let timeout = Duration::from_secs(5);
+        for has_concurrency_key in [false, true] {
+            let lease = HeldLeases::default().add(&Claimed {
+                has_concurrency_key,
+                ..Claimed::example()
+            });
+            lease.renew_until(Some(timeout));
+            assert_eq!(lease.heartbeat(timeout).is_some(), has_concurrency_key);
+            assert_eq!(lease.stop_reason(), Some(StopReason::TimedOut));
+            assert_eq!(lease.heartbeat(timeout + KEY_OVERRUN), None);
+        }
+    }
 }

@@ -33,6 +33,8 @@ pub const MAX_CLAIM: u32 = 100;
 pub const MAX_COMPLETE: usize = MAX_CLAIM as usize;
 /// Maximum number of kinds in one request.
 pub const MAX_KINDS: usize = 100;
+/// Longest time after its timeout for which an attempt can keep its concurrency key.
+pub const MAX_KEY_OVERRUN: Duration = Duration::from_hours(1);
 /// Interval at which a waiting request checks whether its worker has room for a suspect. The end of a lease sends no notification.
 const SUSPECT_POLL: Duration = Duration::from_millis(200);
 /// Maximum number of queues whose shares are kept. If there are more, the shares of another queue start again.
@@ -90,6 +92,16 @@ pub struct ClaimRequest {
     /// Kinds that the worker knows. Parked jobs of these kinds return to the queue. If the list is empty, parked jobs of all
     /// kinds return once in each [`RemoteConfig::max_parked_time`].
     pub kinds: Vec<Kind>,
+}
+
+/// Options of a heartbeat.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Extension {
+    /// New duration of the lease; `None` keeps the current one.
+    pub lease: Option<Duration>,
+    /// Whether a job with a concurrency key keeps its lease for up to [`MAX_KEY_OVERRUN`] after its timeout, so that no other attempt
+    /// starts beside its handler. The worker then has to report the timeout itself.
+    pub keeps_key: bool,
 }
 
 /// Report that a job is done.
@@ -209,18 +221,16 @@ impl RemoteWorkers {
 
     /// Extends the lease and stores the progress. If the attempt has exceeded its timeout, it ends as timed out instead.
     ///
-    /// Without `lease`, the lease keeps its duration.
-    ///
     /// # Errors
     /// [`JobsError::NoJob`], [`JobsError::Lost`]; errors of the database.
     pub async fn heartbeat(
         &self,
         fence: Fence,
         progress: Option<Progress>,
-        lease: Option<Duration>,
+        extension: Extension,
     ) -> Result<LeaseStatus, JobsError> {
         let heartbeat = Heartbeat { fence, progress };
-        match self.0.reports.renew(heartbeat, lease, &self.1).await? {
+        match self.0.reports.renew(heartbeat, extension, &self.1).await? {
             Renewal::Status(LeaseStatus::Lost) => Err(self.lost(fence).await),
             Renewal::Status(status) => Ok(status),
             Renewal::TimedOut => {

@@ -362,6 +362,8 @@ pub struct RunningAttempt {
     pub started_at: Option<Timestamp>,
     /// Duration of the lease.
     pub lease: Duration,
+    /// Whether the job holds a place of a concurrency key.
+    pub has_concurrency_key: bool,
 }
 
 /// Expired leases that a rescue may end. The default is all.

@@ -359,5 +359,6 @@ pub(super) fn running(row: &impl Row) -> Result<RunningAttempt, StoreError> {
         created_at: columns.time()?,
         started_at: columns.optional_time()?,
         lease: columns.duration()?,
+        has_concurrency_key: columns.next()?,
     })
 }

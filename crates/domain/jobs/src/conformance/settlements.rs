@@ -23,6 +23,7 @@ pub(super) async fn a_completed_job_is_in_the_history(subject: Subject) {
         published_at: None,
         created_at: claimed.created_at,
         started_at: running.started_at,
+        has_concurrency_key: false,
     };
     assert_eq!(found.expect("a result"), [expected]);
     subject.end(claimed.fence, Outcome::Completed(None)).await;

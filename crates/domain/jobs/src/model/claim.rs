@@ -48,6 +48,8 @@ pub struct Claimed {
     pub waiting_since: Timestamp,
     /// Time of the claim by the database clock.
     pub claimed_at: Timestamp,
+    /// Whether the job holds a place of a [concurrency key](crate::Concurrency).
+    pub has_concurrency_key: bool,
 }
 
 #[cfg(test)]
@@ -78,6 +80,7 @@ impl Claimed {
             run_at: Timestamp::default(),
             waiting_since: Timestamp::default(),
             claimed_at: Timestamp::default(),
+            has_concurrency_key: false,
         }
     }
 }

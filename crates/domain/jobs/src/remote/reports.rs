@@ -8,6 +8,7 @@ use futures_util::{StreamExt as _, stream};
 use stanchion_kernel::{Clock, Entropy, Timestamp};
 use stanchion_store::{Batcher, StoreError};
 
+use super::{Extension, MAX_KEY_OVERRUN};
 use crate::backend::{
     CompletionReport, Heartbeat, JobStore, LeaseStatus, RescueRules, RunningAttempt, Verdict,
     is_rejection,
@@ -26,7 +27,7 @@ const LOCKED_PAUSES_MS: [u64; 7] = [10, 20, 40, 80, 160, 320, 640];
 #[derive(Debug)]
 pub(super) struct Reports {
     ends: Batcher<Report, Settled>,
-    heartbeats: Batcher<(Heartbeat, Option<Duration>, Reach), Result<Renewal, StoreError>>,
+    heartbeats: Batcher<(Heartbeat, Extension, Reach), Result<Renewal, StoreError>>,
 }
 
 /// Queues on whose jobs a worker may report; `None` for all.
@@ -101,16 +102,16 @@ impl Reports {
         }
     }
 
-    /// Renews a lease until `lease` from now, or by its own duration.
+    /// Renews a lease, unless its attempt has timed out.
     pub(super) async fn renew(
         &self,
         heartbeat: Heartbeat,
-        lease: Option<Duration>,
+        extension: Extension,
         reach: &Reach,
     ) -> Result<Renewal, StoreError> {
         let results = self
             .heartbeats
-            .call(vec![(heartbeat, lease, reach.clone())])
+            .call(vec![(heartbeat, extension, reach.clone())])
             .await;
         let result = results.and_then(|mut results| results.pop());
         result.unwrap_or_else(|| Err(interrupted()))
@@ -221,7 +222,7 @@ fn observe_end(attempt: &RunningAttempt, outcome: &Outcome, now: Timestamp) {
 async fn renew_all(
     job_store: Arc<dyn JobStore>,
     default_lease: Duration,
-    heartbeats: Vec<(Heartbeat, Option<Duration>, Reach)>,
+    heartbeats: Vec<(Heartbeat, Extension, Reach)>,
 ) -> Vec<Result<Renewal, StoreError>> {
     let count = heartbeats.len();
     let fences = heartbeats.iter().map(|(heartbeat, ..)| heartbeat.fence);
@@ -235,22 +236,15 @@ async fn renew_all(
         Ok(found) => found,
         Err(error) => return vec![Err(error); count],
     };
-    let has_timed_out = |fence: Fence| {
-        let attempt = running.get(&fence);
-        attempt.is_some_and(|attempt| {
-            let started_at = attempt.started_at;
-            started_at.is_some_and(|at| now.since(at) >= attempt.policy.timeout)
-        })
-    };
     let mut results = vec![Ok(Renewal::TimedOut); count];
     let mut by_lease: BTreeMap<Duration, (Vec<usize>, Vec<Heartbeat>)> = BTreeMap::new();
-    for (at, (heartbeat, lease, reach)) in heartbeats.into_iter().enumerate() {
+    for (at, (heartbeat, extension, reach)) in heartbeats.into_iter().enumerate() {
         let attempt = running.get(&heartbeat.fence);
         if attempt.is_some_and(|attempt| !reach.includes(&attempt.queue)) {
             results[at] = Ok(Renewal::Status(LeaseStatus::Lost));
-        } else if !has_timed_out(heartbeat.fence) {
+        } else if !attempt.is_some_and(|attempt| has_timed_out(attempt, extension, now)) {
             let own = attempt.map(|one| one.lease);
-            let lease = lease.or(own).unwrap_or(default_lease);
+            let lease = extension.lease.or(own).unwrap_or(default_lease);
             let (places, heartbeats) = by_lease.entry(lease).or_default();
             places.push(at);
             heartbeats.push(heartbeat);
@@ -263,6 +257,14 @@ async fn renew_all(
         }
     }
     results
+}
+
+fn has_timed_out(attempt: &RunningAttempt, extension: Extension, now: Timestamp) -> bool {
+    let mut limit = attempt.policy.timeout;
+    if extension.keeps_key && attempt.has_concurrency_key {
+        limit = limit.saturating_add(MAX_KEY_OVERRUN);
+    }
+    attempt.started_at.is_some_and(|at| now.since(at) >= limit)
 }
 
 async fn running(

@@ -247,7 +247,7 @@ fn holder(shared: &Shared) -> Holder {
 /// Renews the lease of a claimed job from now on.
 fn held(leases: &HeldLeases, claimed: Claimed, now: Duration, started: bool) -> Held {
     Held {
-        lease: leases.add(claimed.fence),
+        lease: leases.add(&claimed),
         claimed,
         claimed_at: now,
         started,

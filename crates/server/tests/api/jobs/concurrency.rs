@@ -4,11 +4,11 @@ use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use reqwest::Method;
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_testkit::{Fetch as _, Pending as _, eventually, hold, id_of, on_both_databases};
 
-use super::client::Client;
+use super::client::{Client, fence};
 use crate::world::{SOON, each, merged};
 
 on_both_databases! {
@@ -16,6 +16,7 @@ on_both_databases! {
     blocked_jobs_ask_for_the_workers_that_their_keys_and_rate_allow
     jobs_are_listed_cancelled_and_retried_by_their_key
     jobs_with_an_idempotency_key_need_not_wait_for_a_sweep
+    only_a_heartbeat_that_asks_for_it_keeps_a_key_beyond_the_timeout
     an_invalid_limit_enqueues_nothing
     a_schedule_whose_key_was_removed_is_stored_without_the_field
     the_erp_ends_with_the_newest_version_of_every_order
@@ -144,6 +145,35 @@ async fn jobs_with_an_idempotency_key_need_not_wait_for_a_sweep(client: Client) 
         assert!(response.status().is_success());
         assert_eq!(client.claim(json!({"max": 9})).await.len(), 1, "{path}");
     }
+}
+
+async fn only_a_heartbeat_that_asks_for_it_keeps_a_key_beyond_the_timeout(client: Client) {
+    let policy = json!({"policy": {"timeout_seconds": 1, "max_attempts": 1}});
+    let run = async |job: Value| {
+        client.enqueue(job).await;
+        client.take(json!({"lease_seconds": 600})).await
+    };
+    let keep = async |job: &Value| {
+        let body = merged(fence(job), &json!({"keep_key": true}));
+        client.report(job, "heartbeat", body).await
+    };
+    let keyed = run(merged(of_order(7), &policy)).await;
+    let plain = run(policy).await;
+    assert_eq!(keyed["can_keep_key"], true);
+    assert_eq!(plain.get("can_keep_key"), None);
+    let next = client.enqueue(of_order(7)).await;
+
+    eventually("both timeouts have passed", SOON, || async {
+        keep(&plain).await.status() == StatusCode::CONFLICT
+    })
+    .await;
+    keep(&keyed).ok().await;
+    assert_eq!(client.job(&next).await["blocked_by"], keyed["id"]);
+
+    let late = client.report(&keyed, "heartbeat", fence(&keyed));
+    late.refused(409, "lease-lost").await;
+    assert_eq!(client.job(id_of(&keyed)).await["reason"], "timeout");
+    assert_eq!(id_of(&client.take(json!({})).await), next);
 }
 
 async fn an_invalid_limit_enqueues_nothing(client: Client) {

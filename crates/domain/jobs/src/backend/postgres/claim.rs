@@ -324,5 +324,6 @@ fn read_claimed(row: &PgRow, lease: LeaseId) -> Result<Claimed, StoreError> {
         run_at: columns.time()?,
         waiting_since: columns.time()?,
         claimed_at: columns.time()?,
+        has_concurrency_key: columns.next()?,
     })
 }

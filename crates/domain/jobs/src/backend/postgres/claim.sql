@@ -73,7 +73,7 @@ WITH turn AS MATERIALIZED (
     WHERE NOT p.suspected AND j.id = ANY (ARRAY[p.id])
     RETURNING j.id, j.attempt, j.queue, j.kind, j.priority, j.args, j.input, j.max_attempts, j.max_lost_leases,
         j.timeout_us, j.backoff_base_us, j.backoff_cap_us, j.jitter, j.failures, j.lost_leases, j.traceparent,
-        j.published_at, j.created_at, j.run_at, p.returned, j.unique_key, j.unique_scope,
+        j.published_at, j.created_at, j.run_at, p.returned, j.unique_key, j.unique_scope, j.concurrency_key,
         stanchion_jobs.waiting_since(j.run_at, j.attempts) AS waiting_since
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING claimed AS c
@@ -84,8 +84,8 @@ WITH turn AS MATERIALIZED (
 )
 SELECT id, attempt, queue, kind, priority, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, failures, lost_leases, 0 AS crashes, traceparent, published_at, created_at, run_at, waiting_since,
-    claimed_at, statement_timestamp() AS searched_at, returned, has_suspected, (SELECT gives_way FROM turn), rated_queues, credits_us,
-    intervals_us
+    claimed_at, concurrency_key IS NOT NULL, statement_timestamp() AS searched_at, returned, has_suspected, (SELECT gives_way FROM turn),
+    rated_queues, credits_us, intervals_us
 FROM (SELECT coalesce(bool_or(suspected), false) OR (SELECT room IS NOT NULL FROM allowed) AS has_suspected FROM picked) AS found
 CROSS JOIN buckets
 CROSS JOIN paid

@@ -50,7 +50,7 @@ WITH rated AS MATERIALIZED (
     WHERE j.id = ANY (ARRAY[f.id])
     RETURNING j.id, j.attempt, j.queue, j.kind, j.priority, j.args, j.input, j.max_attempts, j.max_lost_leases,
         j.timeout_us, j.backoff_base_us, j.backoff_cap_us, j.jitter, j.failures, j.lost_leases, j.traceparent,
-        j.published_at, j.created_at, j.run_at, j.unique_key, j.unique_scope,
+        j.published_at, j.created_at, j.run_at, j.unique_key, j.unique_scope, j.concurrency_key,
         stanchion_jobs.waiting_since(j.run_at, j.attempts) AS waiting_since
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING claimed AS c
@@ -58,6 +58,6 @@ WITH rated AS MATERIALIZED (
 )
 SELECT id, attempt, queue, kind, priority, args, c.input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, failures, lost_leases, coalesce(s.crashes, 0), traceparent, published_at, created_at, run_at, waiting_since,
-    statement_timestamp()
+    statement_timestamp(), concurrency_key IS NOT NULL
 FROM claimed AS c
 LEFT JOIN stanchion_jobs.suspects AS s ON s.input = c.input

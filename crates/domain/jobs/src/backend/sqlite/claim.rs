@@ -226,6 +226,7 @@ fn read(
         run_at: row.time()?,
         waiting_since: row.time()?,
         claimed_at,
+        has_concurrency_key: row.next()?,
     };
     let key: Option<Vec<u8>> = row.next()?;
     let scope: Option<i16> = row.next()?;

@@ -1,24 +1,25 @@
 //! Workers with concurrency keys and rates.
 
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex, mpsc};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::remote::{ClaimRequest, RemoteConfig};
-use stanchion_jobs::{Context, Job, Rate, RunAt, State, WorkerConfig};
+use stanchion_jobs::{Concurrency, Context, Job, Rate, RunAt, State, WorkerConfig};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{on_both_databases, within};
+use stanchion_testkit::{eventually, on_both_databases, within};
 
 use super::bench::{
-    LONG, Work, all_become, becomes, config, enqueue_all, enqueue_several, handlers, jobs, nothing,
-    queue, row, start,
+    LONG, Work, all_become, becomes, config, enqueue_all, enqueue_several, enqueue_with, handlers,
+    jobs, nothing, queue, row, start, works,
 };
 use super::remote::{request, server};
 use crate::databases::TestQueue;
 
 on_both_databases! {
     a_tenant_with_many_jobs_leaves_the_workers_to_the_others
+    a_handler_that_blocks_past_its_timeout_keeps_its_key
     a_worker_admits_a_delayed_job
     a_worker_wakes_for_each_token
     waiting_requests_wake_for_each_token
@@ -77,6 +78,36 @@ async fn a_tenant_with_many_jobs_leaves_the_workers_to_the_others(
         (2, 0, 1998)
     );
     worker.abort_tasks().await;
+}
+
+async fn a_handler_that_blocks_past_its_timeout_keeps_its_key(
+    TestQueue { subject, .. }: TestQueue,
+) {
+    let (unblock, blocked) = mpsc::channel::<()>();
+    let blocked = Arc::new(Mutex::new(blocked));
+    let worker = works(&subject, move |_what: String, _: Context| {
+        let blocked = Arc::clone(&blocked);
+        async move {
+            let _sender_gone = tokio::task::block_in_place(|| blocked.lock().unwrap().recv());
+            Ok(())
+        }
+    });
+    let id = enqueue_with(&subject, "slow", |job| {
+        job.concurrency = Concurrency::new("order", 1).ok();
+        job.policy.timeout = Duration::from_millis(100);
+    })
+    .await;
+    let lease = config("one").lease;
+    eventually("the first lease is over", LONG, || async {
+        let job = row(&subject, id).await;
+        assert_eq!(job.lost_leases, 0);
+        let times = job.leased_until.zip(job.started_at);
+        times.is_some_and(|(until, started_at)| until.since(started_at) > 2 * lease)
+    })
+    .await;
+    drop(unblock);
+    assert_eq!(becomes(&subject, id, State::Completed).await.attempt, 1);
+    worker.stop().await;
 }
 
 async fn a_worker_admits_a_delayed_job(TestQueue { subject, .. }: TestQueue) {

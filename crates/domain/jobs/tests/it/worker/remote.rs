@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, Completion, RemoteConfig, RemoteWorkers};
+use stanchion_jobs::remote::{
+    AttemptEnd, ClaimRequest, Completion, Extension, RemoteConfig, RemoteWorkers,
+};
 use stanchion_jobs::{
     Fence, Handlers, JobResult, JobStore, JobsError, NewJob, State, Unique, UniqueScope, Worker,
     WorkerConfig,
@@ -66,7 +68,7 @@ async fn claimed(subject: &Subject) -> (Arc<Faulty>, RemoteWorkers, Vec<Fence>) 
 
 async fn concurrent_reports_share_their_commits(TestQueue { subject, .. }: TestQueue) {
     let (faulty, remote, fences) = claimed(&subject).await;
-    let renew = |fence: &Fence| remote.heartbeat(*fence, None, None);
+    let renew = |fence: &Fence| remote.heartbeat(*fence, None, Extension::default());
     try_join_all(fences.iter().map(renew)).await.unwrap();
     let (completed, failed) = fences.split_at(JOBS / 2);
     let complete = |fence: &Fence| remote.complete(vec![(*fence).into()]);
@@ -174,7 +176,10 @@ async fn a_stopping_server_ends_no_leases(TestQueue { subject, .. }: TestQueue) 
 async fn a_heartbeat_keeps_the_duration_of_its_lease(TestQueue { subject, .. }: TestQueue) {
     let (_, remote, fences) = claimed(&subject).await;
     let before = subject.backend.now().await.unwrap();
-    remote.heartbeat(fences[0], None, None).await.unwrap();
+    remote
+        .heartbeat(fences[0], None, Extension::default())
+        .await
+        .unwrap();
     let until = row(&subject, fences[0].job).await.leased_until.unwrap();
     assert!(until.since(before) >= LONG);
 }

@@ -1,11 +1,11 @@
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use stanchion_jobs::Progress;
 use stanchion_jobs::backend::LeaseStatus;
+use stanchion_jobs::remote::Extension;
 use stanchion_kernel::Uuid;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Id, Strict};
@@ -33,6 +33,10 @@ pub(crate) struct HeartbeatInput {
     /// Progress of the job.
     #[serde(default)]
     progress: Option<ProgressInput>,
+    /// Extends the lease for up to an hour beyond the timeout, so that the job keeps its concurrency key while its handler is still
+    /// running. Report the timeout with `fail` when the handler has ended. Send this only if the claimed job has `can_keep_key`.
+    #[serde(default)]
+    keep_key: bool,
 }
 
 /// Progress of a job.
@@ -57,8 +61,8 @@ pub(crate) struct HeartbeatView {
 
 /// Extend a job's lease
 ///
-/// Requires the job's lease. Send a heartbeat well before the lease expires. A lease cannot be extended beyond the attempt's timeout: the
-/// attempt then ends as a timeout, and the response is 409 `lease-lost`.
+/// Requires the job's lease. Send a heartbeat well before the lease expires. A heartbeat after the attempt's timeout ends the attempt as a
+/// timeout and gets 409 `lease-lost`, unless it keeps the job's concurrency key with `keep_key`.
 #[utoipa::path(post, path = "/v1/jobs/{id}/heartbeat", tag = "jobs", request_body = HeartbeatInput,
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "The lease is extended", body = HeartbeatView), HeldProblems))]
@@ -69,12 +73,15 @@ pub(crate) async fn extend_job_lease(
     input: Strict<HeartbeatInput>,
 ) -> Result<Json<HeartbeatView>, Problem> {
     let input = input.value;
-    let lease: Option<Duration> = lease_for(input.lease_seconds)?;
+    let extension = Extension {
+        lease: lease_for(input.lease_seconds)?,
+        keeps_key: input.keep_key,
+    };
     let progress = input.progress.as_ref().map(progress).transpose()?;
     let fence = fence(id, input.attempt, input.lease);
     let status = api
         .reports_of(&caller)
-        .heartbeat(fence, progress, lease)
+        .heartbeat(fence, progress, extension)
         .await
         .map_err(to_problem)?;
     Ok(Json(HeartbeatView {

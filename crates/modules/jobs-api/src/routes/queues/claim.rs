@@ -86,8 +86,11 @@ pub(crate) struct ClaimedView {
     failures: u32,
     /// Maximum number of failed attempts.
     max_attempts: u16,
-    /// Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout.
+    /// Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout, unless it keeps a concurrency key.
     timeout_seconds: f64,
+    /// `true` if the job has a concurrency key, which heartbeats can keep beyond the timeout with `keep_key`. Otherwise it is absent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    can_keep_key: bool,
     /// Duration of the lease. Send a heartbeat well before it expires.
     lease_seconds: f64,
     /// W3C trace context of the request that enqueued the job.
@@ -202,6 +205,7 @@ fn view(job: &Claimed, lease_seconds: f64) -> ClaimedView {
         failures: job.failures,
         max_attempts: job.policy.max_attempts,
         timeout_seconds: job.policy.timeout.as_secs_f64(),
+        can_keep_key: job.has_concurrency_key,
         lease_seconds,
         traceparent: job.traceparent.as_ref().map(|at| at.as_str().to_owned()),
         created_at: job.created_at,
