@@ -12,6 +12,7 @@
 //! runs that loop for a cache or an index.
 
 mod append;
+mod audience;
 mod client;
 mod follower;
 mod hint;
@@ -28,10 +29,11 @@ use std::borrow::Cow;
 use stanchion_kernel::{Timestamp, Uuid};
 
 pub use append::{append, append_postgres, append_sqlite};
+pub(crate) use audience::Audience;
 pub use client::{ClientPage, ClientPosition};
 pub use follower::{Consumer, Follower, NotCaughtUp, Page};
+pub(crate) use hint::Hint;
 pub use hint::Listener;
-pub(crate) use hint::{Audience, Hint};
 pub use pending::{Pending, note_postgres, note_sqlite};
 use position::Position;
 pub use position::{Start, Transactions};

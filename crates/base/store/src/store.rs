@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -252,9 +253,14 @@ impl Store {
         self.0.hint.give(Audience::Feed);
     }
 
-    /// Like [`Store::hint`], but also tells workers that there may be jobs to claim.
-    pub fn hint_jobs(&self) {
-        self.0.hint.give(Audience::FeedAndWorkers);
+    /// Like [`Store::hint`], but also tells the workers of these queues that there may be jobs to claim. Names must have no spaces.
+    pub fn hint_jobs(&self, queues: BTreeSet<String>) {
+        self.0.hint.give(Audience::Queues(queues));
+    }
+
+    /// Like [`Store::hint_jobs`], for a rare change whose queues are unknown.
+    pub fn hint_all_queues(&self) {
+        self.0.hint.give(Audience::AllQueues);
     }
 
     /// Subscribes to hints of all processes.
@@ -262,9 +268,9 @@ impl Store {
         Listener::new(self.0.hint.subscribe())
     }
 
-    /// Like [`Store::listen`], but only for hints about jobs.
-    pub fn listen_for_jobs(&self) -> Listener {
-        Listener::new(self.0.hint.subscribe_to_jobs())
+    /// Like [`Store::listen`], but only for hints about the jobs of these queues.
+    pub fn listen_for_jobs(&self, queues: BTreeSet<String>) -> Listener {
+        Listener::new(self.0.hint.subscribe_to_jobs(queues))
     }
 
     /// Source of randomness for secrets and ids.

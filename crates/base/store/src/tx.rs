@@ -1,3 +1,5 @@
+use std::collections::BTreeSet;
+
 use stanchion_kernel::Clock;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -105,8 +107,8 @@ pub trait Transaction: Send {
     /// [`StoreError::Config`] if the transaction is on PostgreSQL.
     fn sqlite(&mut self) -> Result<(&mut SqliteTx, &Clock), StoreError>;
 
-    /// Makes the commit notify workers, as [`Store::hint_jobs`] does. It has no effect on a `sqlx` transaction.
-    fn hint_jobs_on_commit(&mut self) {}
+    /// Makes the commit notify the workers of these queues, as [`Store::hint_jobs`] does. It has no effect on a `sqlx` transaction.
+    fn hint_jobs_on_commit(&mut self, _queues: BTreeSet<String>) {}
 }
 
 impl Transaction for Tx {
@@ -124,8 +126,8 @@ impl Transaction for Tx {
         }
     }
 
-    fn hint_jobs_on_commit(&mut self) {
-        self.audience = Audience::FeedAndWorkers;
+    fn hint_jobs_on_commit(&mut self, queues: BTreeSet<String>) {
+        self.audience.add(Audience::Queues(queues));
     }
 }
 

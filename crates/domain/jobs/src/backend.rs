@@ -14,12 +14,14 @@ mod requeue;
 mod row;
 mod sqlite;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::Entropy;
 use stanchion_store::{Backend, Migration, Migrations, Store, StoreConfig, StoreError};
 
+use crate::model::{NewJob, QueueName};
 pub use crate::rescue::RescueRules;
 pub(crate) use ending::is_rejection;
 pub use job_store::{
@@ -142,6 +144,16 @@ async fn reopen(store: &Store, call_timeout: Duration) -> Result<Arc<dyn JobStor
     };
     let own = Store::open(config, store.clock().clone(), Entropy::system()).await?;
     Ok(open(&own))
+}
+
+/// Returns the names of queues, for a hint.
+fn names<'a>(queues: impl IntoIterator<Item = &'a QueueName>) -> BTreeSet<String> {
+    queues.into_iter().map(QueueName::to_string).collect()
+}
+
+/// Returns the names of the queues of new jobs, for a hint.
+fn queues_of(jobs: &[NewJob]) -> BTreeSet<String> {
+    names(jobs.iter().map(|job| &job.queue))
 }
 
 /// Converts a duration to the microseconds that both databases store.

@@ -26,18 +26,16 @@ pub(crate) enum Supply {
     Short {
         /// Time until the first queue that has run out of tokens gets one.
         next_token: Option<Duration>,
+        /// See [`Batch::is_worker_full`].
+        is_worker_full: bool,
     },
 }
 
 impl Supply {
-    const NONE: Self = Self::Short { next_token: None };
-
-    pub(crate) fn next_token(self) -> Option<Duration> {
-        match self {
-            Self::Enough => None,
-            Self::Short { next_token } => next_token,
-        }
-    }
+    const NONE: Self = Self::Short {
+        next_token: None,
+        is_worker_full: false,
+    };
 }
 
 /// Source of jobs for a worker.
@@ -164,7 +162,10 @@ impl Claims<'_> {
             }
             if more == 0 {
                 let next_token = batch.throttled.iter().map(|queue| queue.next_token).min();
-                return Ok(Some(Supply::Short { next_token }));
+                return Ok(Some(Supply::Short {
+                    next_token,
+                    is_worker_full: batch.is_worker_full,
+                }));
             }
             left = more;
         }

@@ -2,6 +2,7 @@
 
 mod queue_state;
 mod reports;
+mod waiting;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -47,7 +48,7 @@ const MAX_UNPARKED: u32 = 1000;
 pub struct RemoteConfig {
     /// Lease of a job if the request does not set one.
     pub lease: Duration,
-    /// Interval at which a waiting request looks for jobs, in addition to notifications.
+    /// Interval at which one of a queue's waiting requests looks for jobs, in addition to notifications.
     pub poll: Duration,
     /// Longest time that a request waits for jobs.
     pub longest_wait: Duration,
@@ -122,19 +123,37 @@ impl From<Fence> for Completion {
     }
 }
 
-/// When a request that got no jobs claims again, unless it is notified earlier.
-#[derive(Clone, Copy, Debug)]
-struct NextTry {
-    poll: Duration,
-    /// Time until the queue's rate allows the next job.
-    next_token: Option<Duration>,
+/// How a request that got no jobs waits for its next claim.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum NextTry {
+    /// Any other worker would have found nothing either, so one claim is enough for all that wait.
+    Shared {
+        /// Time until the queue's rate allows the next job.
+        next_token: Option<Duration>,
+    },
+    /// Because of suspects, the result depends on the jobs that the worker holds.
+    Alone,
 }
 
 impl NextTry {
-    fn after(poll: Duration, supply: Option<Supply>) -> Self {
-        let next_token = supply.and_then(Supply::next_token);
-        Self { poll, next_token }
+    fn after(supply: Supply) -> Self {
+        match supply {
+            Supply::Short {
+                is_worker_full: true,
+                ..
+            } => Self::Alone,
+            Supply::Short { next_token, .. } => Self::Shared { next_token },
+            Supply::Enough => Self::Shared { next_token: None },
+        }
     }
+}
+
+/// Result of one claim for a request.
+#[derive(Debug)]
+enum Found {
+    /// At least one job.
+    Jobs(Vec<Claimed>),
+    Nothing(NextTry),
 }
 
 /// Gives jobs to workers in other processes. Cheap to clone.
@@ -278,27 +297,44 @@ impl RemoteWorkers {
         response: &mut oneshot::Sender<Result<Vec<Claimed>, JobsError>>,
     ) -> Result<Vec<Claimed>, JobsError> {
         let inner = &*self.0;
-        let mut listener = inner.job_store.listen();
+        // The line listens from before the first claim, so that it misses no hint.
+        let state = self.state(&request.queue);
+        let line = &state.waiting;
         let wait = request.wait.min(inner.config.longest_wait);
         let until = inner.clock.monotonic().saturating_add(wait);
-        let mut kinds = request.kinds.as_slice();
-        if kinds.is_empty() {
+        if request.kinds.is_empty() {
             self.unpark_all_kinds(&request.queue).await?;
         }
+        let mut found = self.claim_now(request, &request.kinds).await;
         loop {
-            let (claimed, next) = self.claim_now(request, kinds).await?;
-            // Parked jobs return only once for each request.
-            kinds = &[];
-            let left = until.saturating_sub(inner.clock.monotonic());
-            if !claimed.is_empty() || left.is_zero() || inner.stop.is_cancelled() {
-                return Ok(claimed);
+            let next = match found? {
+                Found::Jobs(jobs) => return Ok(jobs),
+                Found::Nothing(next) => next,
+            };
+            if let NextTry::Shared {
+                next_token: Some(next_token),
+            } = next
+            {
+                line.wake_within(next_token);
             }
-            let state = self.state(&request.queue);
+            let left = until.saturating_sub(inner.clock.monotonic());
+            if left.is_zero() {
+                return Ok(Vec::new());
+            }
+            let is_in_line = next != NextTry::Alone;
             tokio::select! {
-                _ = listener.wait(left.min(next.poll)) => {}
-                () = state.wait_for_token(next.next_token) => {}
-                () = inner.stop.cancelled() => {}
+                biased;
+                () = inner.stop.cancelled() => return Ok(Vec::new()),
                 () = response.closed() => return Ok(Vec::new()),
+                () = tokio::time::sleep(left) => return Ok(Vec::new()),
+                () = line.wait(), if is_in_line => {}
+                () = tokio::time::sleep(inner.config.poll.min(SUSPECT_POLL)), if !is_in_line => {}
+            }
+            // Parked jobs return only once for each request.
+            found = self.claim_now(request, &[]).await;
+            let is_queue_drained = matches!(found, Ok(Found::Nothing(NextTry::Shared { .. })));
+            if is_in_line && !is_queue_drained {
+                line.wake_within(Duration::ZERO);
             }
         }
     }
@@ -322,11 +358,7 @@ impl RemoteWorkers {
     }
 
     /// Claims suspects if it is their turn, or otherwise jobs by their shares, including parked ones of these kinds.
-    async fn claim_now(
-        &self,
-        request: &ClaimRequest,
-        kinds: &[Kind],
-    ) -> Result<(Vec<Claimed>, NextTry), JobsError> {
+    async fn claim_now(&self, request: &ClaimRequest, kinds: &[Kind]) -> Result<Found, JobsError> {
         let config = &self.0.config;
         let state = self.state(&request.queue);
         let claims = Claims {
@@ -345,10 +377,10 @@ impl RemoteWorkers {
             .try_claim(max_jobs, kinds, holder, |jobs| claimed.extend(jobs))
             .await;
         if !claimed.is_empty() {
-            return Ok((claimed, NextTry::after(config.poll, None)));
+            return Ok(Found::Jobs(claimed));
         }
         if let Some(supply) = tried? {
-            return Ok((claimed, NextTry::after(config.poll, Some(supply))));
+            return Ok(Found::Nothing(NextTry::after(supply)));
         }
         if !kinds.is_empty() {
             self.0
@@ -359,17 +391,25 @@ impl RemoteWorkers {
         let has_suspects = claims
             .claim_suspects(max_jobs, holder, |job| claimed.push(job))
             .await;
-        let soon = config.poll.min(SUSPECT_POLL);
         if !claimed.is_empty() {
-            return Ok((self.start(claimed).await?, NextTry::after(soon, None)));
+            let started = self.start(claimed).await?;
+            if started.is_empty() {
+                return Ok(Found::Nothing(NextTry::Alone));
+            }
+            return Ok(Found::Jobs(started));
         }
-        let poll = if has_suspects? { soon } else { config.poll };
+        let has_suspects = has_suspects?;
         let take = |jobs| claimed.extend(jobs);
-        match claims.claim((max_jobs, true), holder, take).await {
-            // Jobs of the calls before the error are held already.
-            Err(error) if claimed.is_empty() => Err(error.into()),
-            supply => Ok((claimed, NextTry::after(poll, supply.ok()))),
+        let supply = claims.claim((max_jobs, true), holder, take).await;
+        // After an error, the jobs of the earlier calls are held already.
+        if !claimed.is_empty() {
+            return Ok(Found::Jobs(claimed));
         }
+        let next = NextTry::after(supply?);
+        if has_suspects {
+            return Ok(Found::Nothing(NextTry::Alone));
+        }
+        Ok(Found::Nothing(next))
     }
 
     /// Marks suspects as started, because the worker sends no message when it starts them. Returns those that are still held.
@@ -420,8 +460,7 @@ impl RemoteWorkers {
             let removed = all.keys().next().cloned();
             removed.and_then(|removed| all.remove(&removed));
         }
-        let now = self.0.clock.monotonic();
-        let new = || Arc::new(QueueState::new(queue, &self.0.config, now));
+        let new = || Arc::new(QueueState::new(queue, &self.0));
         Arc::clone(all.entry(queue.clone()).or_insert_with(new))
     }
 

@@ -20,8 +20,8 @@ stanchion_kernel::section! {
     [jobs] JobsSection {
         /// Duration of a job's lease. The jobs of a dead worker are retried at most 2 seconds after their leases expire.
         lease_ms: u64 = millis(worker().lease), Integer(1_000..=600_000);
-        /// Interval at which an idle worker or a waiting claim looks for jobs when no notification arrives. A delayed job, or one
-        /// from the SQL function, starts at most this late.
+        /// Interval at which an idle worker, or one of a queue's waiting claims, looks for jobs when no notification arrives. A delayed
+        /// job, or one from the SQL function, starts at most this late.
         poll_ms: u64 = millis(worker().poll), Integer(10..=10_000);
         /// Maximum number of concurrent jobs of a worker.
         concurrency: usize = worker().concurrency, Integer(1..=10_000);

@@ -1,17 +1,16 @@
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 
+use super::Audience;
 use crate::Postgres;
 use crate::postgres::{PgError, query, script};
 
 const NOTIFY: &str = "SELECT pg_notify($1, $2)";
 const CHANNEL: &str = "stanchion_feed";
-/// Payload of a notification for [`Audience::FeedAndWorkers`].
-const JOBS: &str = "jobs";
 /// Shortest interval between two `NOTIFY` statements. Hints within the process have no delay.
 const SEND_PAUSE: Duration = Duration::from_millis(2);
 /// Pause before a listener reconnects. Consumers still poll in the meantime.
@@ -19,36 +18,44 @@ const RECONNECT_AFTER: Duration = Duration::from_millis(500);
 /// Time without notifications after which a listener reconnects, because it cannot detect a dead server.
 const SILENCE: Duration = Duration::from_mins(1);
 
-/// Recipients of a hint. Most commits have no jobs, and each idle worker would respond to their hints with a claim.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Audience {
-    Feed,
-    /// Includes the feed, because dead letters appear in it.
-    FeedAndWorkers,
-}
-
 /// The subscribers in this process.
 #[derive(Clone, Debug, Default)]
 struct Subscribers {
     feed: watch::Sender<u64>,
-    workers: watch::Sender<u64>,
+    workers: Arc<Mutex<Vec<Worker>>>,
+}
+
+/// A subscriber to the jobs of some queues.
+#[derive(Debug)]
+struct Worker {
+    queues: BTreeSet<String>,
+    hints: watch::Sender<u64>,
 }
 
 impl Subscribers {
-    fn wake(&self, audience: Audience) {
+    fn wake(&self, audience: &Audience) {
         let increment = |count: &mut u64| *count = count.wrapping_add(1);
         self.feed.send_modify(increment);
-        if audience == Audience::FeedAndWorkers {
-            self.workers.send_modify(increment);
+        if *audience == Audience::Feed {
+            return;
+        }
+        for worker in lock(&self.workers).iter() {
+            if worker.queues.iter().any(|queue| audience.includes(queue)) {
+                worker.hints.send_modify(increment);
+            }
         }
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The hints that wait for the next `NOTIFY`.
 #[derive(Debug, Default)]
 struct Pending {
     wanted: Notify,
-    has_jobs: AtomicBool,
+    audience: Mutex<Audience>,
 }
 
 /// Tells all servers that the feed may have new entries, or that there may be jobs to claim.
@@ -98,12 +105,10 @@ impl Hint {
 
     /// Sends a hint.
     pub(crate) fn give(&self, audience: Audience) {
-        self.here.wake(audience);
+        self.here.wake(&audience);
         if let Some(notifier) = &self.notifier {
-            // The flag comes first, so that the sender sees it when it wakes up.
-            if audience == Audience::FeedAndWorkers {
-                notifier.pending.has_jobs.store(true, Ordering::SeqCst);
-            }
+            // The audience comes first, so that the sender sees it when it wakes up.
+            lock(&notifier.pending.audience).add(audience);
             notifier.pending.wanted.notify_one();
         }
     }
@@ -112,8 +117,12 @@ impl Hint {
         self.here.feed.subscribe()
     }
 
-    pub(crate) fn subscribe_to_jobs(&self) -> watch::Receiver<u64> {
-        self.here.workers.subscribe()
+    pub(crate) fn subscribe_to_jobs(&self, queues: BTreeSet<String>) -> watch::Receiver<u64> {
+        let (hints, receiver) = watch::channel(0);
+        let mut workers = lock(&self.here.workers);
+        workers.retain(|worker| !worker.hints.is_closed());
+        workers.push(Worker { queues, hints });
+        receiver
     }
 }
 
@@ -141,11 +150,10 @@ impl Listener {
 async fn send(postgres: Postgres, pending: Arc<Pending>) {
     loop {
         pending.wanted.notified().await;
-        let has_jobs = pending.has_jobs.swap(false, Ordering::SeqCst);
-        let payload = if has_jobs { JOBS } else { "" };
+        let audience = std::mem::take(&mut *lock(&pending.audience));
         let notify = query(NOTIFY)
             .bind(CHANNEL)
-            .bind(payload)
+            .bind(audience.to_payload())
             .execute(postgres.pool());
         if let Err(error) = postgres.timed("feed_notify", notify).await {
             tracing::debug!(%error, "cannot send a change notification; consumers fall back to polling");
@@ -185,14 +193,11 @@ async fn receive(
     };
     listening?;
     if is_reconnect {
-        // Hints for either audience may have been lost.
-        here.wake(Audience::FeedAndWorkers);
+        // Hints for any audience may have been lost.
+        here.wake(&Audience::AllQueues);
     }
     while let Ok(payload) = tokio::time::timeout(SILENCE, listener.notification()).await {
-        here.wake(match &*payload? {
-            JOBS => Audience::FeedAndWorkers,
-            _ => Audience::Feed,
-        });
+        here.wake(&Audience::from_payload(&payload?));
     }
     Ok(true)
 }

@@ -53,9 +53,9 @@ pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
 /// repeated settlement returns [`Verdict::Lost`], and the jobs of an unknown claim are rescued when the lease expires.
 #[async_trait]
 pub trait JobStore: Send + Sync + fmt::Debug {
-    /// Subscribes to hints about new jobs. Hints can be lost, so poll as well. Subscribe before the first claim, so that
+    /// Subscribes to hints about new jobs in these queues. Hints can be lost, so poll as well. Subscribe before the first claim, so that
     /// no hint is missed in between.
-    fn listen(&self) -> Listener;
+    fn listen(&self, queues: &[QueueName]) -> Listener;
 
     /// Enqueues all jobs or none. Returns one result for each job, in the same order. The caller has validated the jobs
     /// with [`NewJob::check`].

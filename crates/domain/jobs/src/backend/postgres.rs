@@ -12,6 +12,7 @@ mod settle;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,7 +26,7 @@ use super::{
     Batch, Cancelled, Changed, Claim, CompletionReport, Filter, Heartbeat, Holder, JobStore,
     LeaseStatus, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules,
     RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary,
-    Throughput, Verdict, row,
+    Throughput, Verdict, names, queues_of, row,
 };
 use crate::error::JobsError;
 use crate::model::{
@@ -111,10 +112,17 @@ impl PostgresJobs {
         self.ranges.scan(indexes, run).await
     }
 
-    /// Notifies workers if there may be jobs to claim.
-    fn hint_if(&self, is_needed: bool) {
+    /// Notifies the workers of these queues if there may be jobs to claim.
+    fn hint_if(&self, is_needed: bool, queues: BTreeSet<String>) {
         if is_needed {
-            self.store.hint_jobs();
+            self.store.hint_jobs(queues);
+        }
+    }
+
+    /// Notifies the workers of all queues. Each of them then claims, so this is only for maintenance and for the actions of operators.
+    fn hint_all_if(&self, is_needed: bool) {
+        if is_needed {
+            self.store.hint_all_queues();
         }
     }
 }
@@ -128,8 +136,8 @@ fn start_time(starts: &[Position]) -> Timestamp {
 
 #[async_trait]
 impl JobStore for PostgresJobs {
-    fn listen(&self) -> Listener {
-        self.store.listen_for_jobs()
+    fn listen(&self, queues: &[QueueName]) -> Listener {
+        self.store.listen_for_jobs(names(queues))
     }
 
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
@@ -161,7 +169,7 @@ impl JobStore for PostgresJobs {
                 result => break result?,
             }
         };
-        self.hint_if(is_due);
+        self.hint_if(is_due, queues_of(&jobs));
         Ok(enqueued)
     }
 
@@ -192,7 +200,7 @@ impl JobStore for PostgresJobs {
         let settle =
             async |mut connection: Connection| settle::settle(&mut connection, settlements).await;
         let settled = self.write("jobs_settle", settle).await?;
-        self.hint_if(needs_hint || settled.frees_place);
+        self.hint_if(needs_hint || settled.frees_place, settled.queues);
         Ok(settled.results)
     }
 
@@ -206,7 +214,8 @@ impl JobStore for PostgresJobs {
         };
         let settled = self.write("jobs_settle", settle).await?;
         let has_ended = settled.results.contains(&Some(Verdict::Held));
-        self.hint_if((needs_hint && has_ended) || settled.frees_place);
+        let is_needed = (needs_hint && has_ended) || settled.frees_place;
+        self.hint_if(is_needed, settled.queues);
         Ok(settled.results)
     }
 
@@ -217,7 +226,7 @@ impl JobStore for PostgresJobs {
         let complete =
             async |mut connection: Connection| settle::complete(&mut connection, reports).await;
         let completed = self.write("jobs_settle", complete).await?;
-        self.hint_if(completed.frees_place);
+        self.hint_if(completed.frees_place, completed.queues);
         Ok(completed.results)
     }
 
@@ -242,7 +251,7 @@ impl JobStore for PostgresJobs {
         tx: &mut dyn Transaction,
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, StoreError> {
-        tx.hint_jobs_on_commit();
+        tx.hint_jobs_on_commit(queues_of(&jobs));
         enqueue::enqueue_with_spares(tx.postgres()?, &jobs).await
     }
 
@@ -251,8 +260,9 @@ impl JobStore for PostgresJobs {
         tx: &mut dyn Transaction,
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError> {
-        tx.hint_jobs_on_commit();
-        Ok(settle::settle(tx.postgres()?, settlements).await?.results)
+        let settled = settle::settle(tx.postgres()?, settlements).await?;
+        tx.hint_jobs_on_commit(settled.queues);
+        Ok(settled.results)
     }
 
     async fn hold(&self, tx: &mut dyn Transaction, fence: Fence) -> Result<Verdict, StoreError> {
@@ -326,7 +336,7 @@ impl JobStore for PostgresJobs {
         };
         let rescued = self.ranges.scan(vec![Index::Expired], run).await?;
         let rescued = rescued.ok_or(JobsError::SlowRescue)?;
-        self.hint_if(!rescued.is_empty());
+        self.hint_all_if(!rescued.is_empty());
         Ok(rescued)
     }
 
@@ -341,7 +351,7 @@ impl JobStore for PostgresJobs {
             reschedule::rewind(&mut connection, now, &queues, limit).await
         };
         let rewound = self.write("jobs_rewind", rewind).await?;
-        self.hint_if(rewound > 0);
+        self.hint_all_if(rewound > 0);
         Ok(rewound)
     }
 
@@ -349,21 +359,21 @@ impl JobStore for PostgresJobs {
         let sweep =
             async |mut connection: Connection| reschedule::sweep(&mut connection, limit).await;
         let requests = self.write("jobs_sweep", sweep).await?;
-        self.hint_if(requests > 0);
+        self.hint_all_if(requests > 0);
         Ok(requests)
     }
 
     async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError> {
         let put = rates::put(&self.postgres, &queue, rate);
         let is_stored = self.commit("jobs_put_rate", put).await?;
-        self.hint_if(is_stored);
+        self.hint_all_if(is_stored);
         Ok(is_stored)
     }
 
     async fn delete_rate(&self, queue: QueueName) -> Result<bool, StoreError> {
         let delete = rates::delete(&self.postgres, &queue);
         let is_deleted = self.commit("jobs_delete_rate", delete).await?;
-        self.hint_if(is_deleted);
+        self.hint_all_if(is_deleted);
         Ok(is_deleted)
     }
 
@@ -378,7 +388,7 @@ impl JobStore for PostgresJobs {
         let run_now =
             async |mut connection: Connection| reschedule::run_now(&mut connection, id).await;
         let is_due = self.write("jobs_run_now", run_now).await?;
-        self.hint_if(is_due);
+        self.hint_all_if(is_due);
         Ok(is_due)
     }
 
@@ -407,7 +417,7 @@ impl JobStore for PostgresJobs {
             })
         };
         let requeued = self.ranges.search_skipped(limit, search).await?;
-        self.hint_if(requeued > 0);
+        self.hint_all_if(requeued > 0);
         Ok(requeued)
     }
 
@@ -421,7 +431,7 @@ impl JobStore for PostgresJobs {
             settle::unpark(&mut connection, &queues, &kinds, limit).await
         };
         let unparked = self.write("jobs_unpark", unpark).await?;
-        self.hint_if(unparked > 0);
+        self.hint_if(unparked > 0, names(&queues));
         Ok(unparked)
     }
 
@@ -429,7 +439,7 @@ impl JobStore for PostgresJobs {
         let cancel = async |mut connection: Connection| settle::cancel(&mut connection, id).await;
         let cancelled = self.write("jobs_cancel", cancel).await?;
         // The job may have had a place.
-        self.hint_if(cancelled == Cancelled::Now);
+        self.hint_all_if(cancelled == Cancelled::Now);
         Ok(cancelled)
     }
 
@@ -437,7 +447,7 @@ impl JobStore for PostgresJobs {
         let cancel =
             async |mut connection: Connection| settle::cancel_all(&mut connection, &ids).await;
         let cancelled = self.write("jobs_cancel", cancel).await?;
-        self.hint_if(!cancelled.is_empty());
+        self.hint_all_if(!cancelled.is_empty());
         Ok(cancelled)
     }
 
@@ -508,7 +518,7 @@ impl JobStore for PostgresJobs {
             Ok(requeued)
         };
         let requeued = self.commit("jobs_requeue", run).await?;
-        self.hint_if(!requeue.dry_run && !requeued.jobs.is_empty());
+        self.hint_all_if(!requeue.dry_run && !requeued.jobs.is_empty());
         Ok(requeued)
     }
 
@@ -538,7 +548,7 @@ impl JobStore for PostgresJobs {
             Ok(enqueued.first().copied())
         };
         let fired = self.commit("jobs_fire", run).await?;
-        self.hint_if(fired.is_some());
+        self.hint_if(fired.is_some(), names([&job.queue]));
         Ok(fired)
     }
 

@@ -47,6 +47,8 @@ pub struct Batch {
     pub jobs: Vec<Claimed>,
     /// The claim's queues whose rates allow no further job at present.
     pub throttled: Vec<Throttled>,
+    /// Whether the worker could get no job, because it holds suspects or is reserved for one. Other workers may still find some.
+    pub is_worker_full: bool,
 }
 
 /// A queue that has used up the tokens of its [`Rate`](crate::Rate).

@@ -12,6 +12,7 @@ mod tests;
 pub use admission::admit_offline;
 pub use settle::cancel as cancel_offline;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,7 +27,7 @@ use super::{
     Batch, Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus,
     MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules, RescueScope,
     Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary, Throughput, Verdict,
-    row,
+    names, queues_of, row,
 };
 use crate::error::JobsError;
 use crate::model::{
@@ -84,25 +85,33 @@ impl SqliteJobs {
             .await
     }
 
-    /// Notifies workers if there may be jobs to claim.
-    fn hint_if(&self, is_needed: bool) {
+    /// Notifies the workers of these queues if there may be jobs to claim.
+    fn hint_if(&self, is_needed: bool, queues: BTreeSet<String>) {
         if is_needed {
-            self.store.hint_jobs();
+            self.store.hint_jobs(queues);
+        }
+    }
+
+    /// Notifies the workers of all queues. Each of them then claims, so this is only for maintenance and for the actions of operators.
+    fn hint_all_if(&self, is_needed: bool) {
+        if is_needed {
+            self.store.hint_all_queues();
         }
     }
 }
 
 #[async_trait]
 impl JobStore for SqliteJobs {
-    fn listen(&self) -> Listener {
-        self.store.listen_for_jobs()
+    fn listen(&self, queues: &[QueueName]) -> Listener {
+        self.store.listen_for_jobs(names(queues))
     }
 
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
         let is_due = jobs.iter().any(|job| job.run_at == RunAt::Now);
+        let queues = queues_of(&jobs);
         let enqueue = move |connection: &Connection, now| enqueue::enqueue(connection, now, &jobs);
         let enqueued = self.write("jobs_enqueue", enqueue).await?;
-        self.hint_if(is_due);
+        self.hint_if(is_due, queues);
         Ok(enqueued)
     }
 
@@ -128,8 +137,8 @@ impl JobStore for SqliteJobs {
         let needs_hint = needs_hint(&settlements);
         let settle =
             move |connection: &Connection, now| settle::settle(connection, now, settlements);
-        let (verdicts, has_admitted) = self.write("jobs_settle", settle).await?;
-        self.hint_if(needs_hint || has_admitted);
+        let (verdicts, effects) = self.write("jobs_settle", settle).await?;
+        self.hint_if(needs_hint || effects.has_admitted, effects.queues);
         Ok(verdicts)
     }
 
@@ -148,7 +157,7 @@ impl JobStore for SqliteJobs {
         tx: &mut dyn Transaction,
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, StoreError> {
-        tx.hint_jobs_on_commit();
+        tx.hint_jobs_on_commit(queues_of(&jobs));
         self.write_in(tx, move |connection, now| {
             enqueue::enqueue(connection, now, &jobs)
         })
@@ -160,10 +169,10 @@ impl JobStore for SqliteJobs {
         tx: &mut dyn Transaction,
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError> {
-        tx.hint_jobs_on_commit();
         let settle =
             move |connection: &Connection, now| settle::settle(connection, now, settlements);
-        let (verdicts, _) = self.write_in(tx, settle).await?;
+        let (verdicts, effects) = self.write_in(tx, settle).await?;
+        tx.hint_jobs_on_commit(effects.queues);
         Ok(verdicts)
     }
 
@@ -222,7 +231,7 @@ impl JobStore for SqliteJobs {
         };
         let rescued = self.write("jobs_rescue", rescue).await?;
         let rescued = rescued.ok_or(JobsError::SlowRescue)?;
-        self.hint_if(!rescued.is_empty());
+        self.hint_all_if(!rescued.is_empty());
         Ok(rescued)
     }
 
@@ -234,7 +243,7 @@ impl JobStore for SqliteJobs {
         let rewind =
             move |connection: &Connection, now| reschedule::rewind(connection, now, &queues, limit);
         let rewound = self.write("jobs_rewind", rewind).await?;
-        self.hint_if(rewound > 0);
+        self.hint_all_if(rewound > 0);
         Ok(rewound)
     }
 
@@ -257,21 +266,21 @@ impl JobStore for SqliteJobs {
             Ok(keys.len() as u64)
         };
         let swept = self.write("jobs_sweep", admit).await?;
-        self.store.hint_jobs();
+        self.store.hint_all_queues();
         Ok(swept)
     }
 
     async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError> {
         let put = move |connection: &Connection, now| rates::put(connection, now, &queue, rate);
         let is_stored = self.write("jobs_put_rate", put).await?;
-        self.hint_if(is_stored);
+        self.hint_all_if(is_stored);
         Ok(is_stored)
     }
 
     async fn delete_rate(&self, queue: QueueName) -> Result<bool, StoreError> {
         let delete = move |connection: &Connection, _| rates::delete(connection, &queue);
         let is_deleted = self.write("jobs_delete_rate", delete).await?;
-        self.hint_if(is_deleted);
+        self.hint_all_if(is_deleted);
         Ok(is_deleted)
     }
 
@@ -283,7 +292,7 @@ impl JobStore for SqliteJobs {
     async fn run_now(&self, id: JobId) -> Result<bool, StoreError> {
         let run_now = move |connection: &Connection, now| reschedule::run_now(connection, now, id);
         let is_due = self.write("jobs_run_now", run_now).await?;
-        self.hint_if(is_due);
+        self.hint_all_if(is_due);
         Ok(is_due)
     }
 
@@ -305,10 +314,11 @@ impl JobStore for SqliteJobs {
         kinds: Vec<Kind>,
         limit: u32,
     ) -> Result<u64, StoreError> {
+        let hinted = names(&queues);
         let unpark =
             move |connection: &Connection, _| settle::unpark(connection, &queues, &kinds, limit);
         let unparked = self.write("jobs_unpark", unpark).await?;
-        self.hint_if(unparked > 0);
+        self.hint_if(unparked > 0, hinted);
         Ok(unparked)
     }
 
@@ -316,14 +326,14 @@ impl JobStore for SqliteJobs {
         let cancel = move |connection: &Connection, now| settle::cancel(connection, now, id);
         let cancelled = self.write("jobs_cancel", cancel).await?;
         // The job may have had a place.
-        self.hint_if(cancelled == Cancelled::Now);
+        self.hint_all_if(cancelled == Cancelled::Now);
         Ok(cancelled)
     }
 
     async fn cancel_all(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
         let cancel = move |connection: &Connection, now| settle::cancel_all(connection, now, &ids);
         let cancelled = self.write("jobs_cancel", cancel).await?;
-        self.hint_if(!cancelled.is_empty());
+        self.hint_all_if(!cancelled.is_empty());
         Ok(cancelled)
     }
 
@@ -381,7 +391,7 @@ impl JobStore for SqliteJobs {
         let requeue =
             move |connection: &Connection, now| history::requeue(connection, now, &requeue);
         let requeued = self.write("jobs_requeue", requeue).await?;
-        self.hint_if(!is_dry && !requeued.jobs.is_empty());
+        self.hint_all_if(!is_dry && !requeued.jobs.is_empty());
         Ok(requeued)
     }
 
@@ -398,6 +408,7 @@ impl JobStore for SqliteJobs {
         job: NewJob,
     ) -> Result<Option<Enqueued>, StoreError> {
         let schedule = schedule.to_owned();
+        let hinted = names([&job.queue]);
         let fire = move |connection: &Connection, now| {
             let mut fire = connection.prepare_cached(FIRE)?;
             if fire.execute((&schedule, tick.as_micros()))? == 0 {
@@ -407,7 +418,7 @@ impl JobStore for SqliteJobs {
             Ok(enqueued.first().copied())
         };
         let fired = self.write("jobs_fire", fire).await?;
-        self.hint_if(fired.is_some());
+        self.hint_if(fired.is_some(), hinted);
         Ok(fired)
     }
 

@@ -52,7 +52,7 @@ pub(super) async fn the_end_of_a_job_admits_the_next_of_its_key(subject: Subject
     let claimed = subject.claim(9, LONG).await;
     assert_eq!(ids(&claimed), [line[0], other_key]);
     subject.assert_blocked(line[1], line[0]).await;
-    let mut worker = subject.backend.listen();
+    let mut worker = subject.backend.listen(&[queue("main")]);
     subject.end(claimed[0].fence, DONE).await;
     assert!(worker.wait(Duration::ZERO).await, "no worker was woken");
     let ended = subject.job(line[0]).await;

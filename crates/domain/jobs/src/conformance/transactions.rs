@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::{LONG, Subject, assert_ended, dead};
+use super::{LONG, Subject, assert_ended, dead, queue};
 use crate::backend::{RescueRules, Verdict};
 use crate::model::{Outcome, Reason, Settlement};
 use crate::states::State;
@@ -27,7 +27,7 @@ pub(super) async fn a_job_is_enqueued_only_if_its_transaction_commits(subject: S
 }
 
 pub(super) async fn only_a_commit_with_jobs_wakes_workers(subject: Subject) {
-    let mut worker = subject.backend.listen();
+    let mut worker = subject.backend.listen(&[queue("main")]);
     let tx = subject.store.begin().await.expect("begun");
     tx.commit().await.expect("committed");
     assert!(!worker.wait(Duration::ZERO).await, "woken without a job");
@@ -47,11 +47,11 @@ pub(super) async fn only_a_commit_with_jobs_wakes_workers(subject: Subject) {
     let mut tx = subject.store.begin().await.expect("begun");
     let settled = subject.backend.settle_in(&mut tx, given_back).await;
     assert_eq!(settled.expect("a result"), [Verdict::Held]);
-    let mut worker = subject.backend.listen();
+    let mut worker = subject.backend.listen(&[queue("main")]);
     tx.commit().await.expect("committed");
     assert!(worker.wait(Duration::ZERO).await, "missed a returned job");
 
-    let mut worker = subject.backend.listen();
+    let mut worker = subject.backend.listen(&[queue("main")]);
     subject.enqueue_one("b").await;
     assert!(worker.wait(Duration::ZERO).await, "missed a single job");
 }

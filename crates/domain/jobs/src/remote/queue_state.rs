@@ -1,8 +1,8 @@
-use std::future::pending;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use super::RemoteConfig;
+use super::Inner;
+use super::waiting::WaitingLine;
 use crate::model::QueueName;
 use crate::share::Shares;
 
@@ -10,30 +10,23 @@ use crate::share::Shares;
 #[derive(Debug)]
 pub(super) struct QueueState {
     pub(super) shares: Mutex<Shares>,
+    pub(super) waiting: WaitingLine,
     max_parked_time: Duration,
     /// Time at which parked jobs of all kinds last returned to the queue.
     unparked_at: Mutex<Duration>,
-    /// Held by the request that waits for the queue's next token.
-    token_watch: tokio::sync::Mutex<()>,
 }
 
 impl QueueState {
-    pub(super) fn new(queue: &QueueName, config: &RemoteConfig, now: Duration) -> Self {
+    pub(super) fn new(queue: &QueueName, server: &Inner) -> Self {
+        let config = &server.config;
+        let queues = std::slice::from_ref(queue);
+        let listener = server.job_store.listen(queues);
         Self {
-            shares: Mutex::new(Shares::new(std::slice::from_ref(queue), config.aging)),
+            shares: Mutex::new(Shares::new(queues, config.aging)),
+            waiting: WaitingLine::new(listener, config.poll, server.clock.clone()),
             max_parked_time: config.max_parked_time,
-            unparked_at: Mutex::new(now),
-            token_watch: tokio::sync::Mutex::default(),
+            unparked_at: Mutex::new(server.clock.monotonic()),
         }
-    }
-
-    /// Waits for a token that is due after this time, or forever. Requests wait one after another, so that a token does not wake them all.
-    pub(super) async fn wait_for_token(&self, next_token: Option<Duration>) {
-        let Some(next_token) = next_token else {
-            return pending().await;
-        };
-        let _turn = self.token_watch.lock().await;
-        tokio::time::sleep(next_token).await;
     }
 
     /// Returns `true` once in each `max_parked_time`.

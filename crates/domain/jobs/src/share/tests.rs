@@ -88,6 +88,7 @@ impl Queues {
         Batch {
             jobs: claimed,
             throttled: throttled.collect(),
+            is_worker_full: false,
         }
     }
 

@@ -49,7 +49,7 @@ impl Claimer {
     pub(super) fn new(shared: Arc<Shared>, stop: CancellationToken) -> Self {
         let config = shared.config();
         Self {
-            listener: shared.job_store().listen(),
+            listener: shared.job_store().listen(&config.queues),
             shares: Mutex::new(Shares::new(&config.queues, config.aging)),
             waiting: VecDeque::new(),
             running: JoinSet::new(),
@@ -74,7 +74,7 @@ impl Claimer {
             match self.claim(free).await {
                 Ok(supply) => {
                     self.failures = 0;
-                    if let Supply::Short { next_token } = supply {
+                    if let Supply::Short { next_token, .. } = supply {
                         let poll = self.shared.config().poll;
                         let pause = next_token.map_or(poll, |next_token| next_token.min(poll));
                         self.start_waiting().await;

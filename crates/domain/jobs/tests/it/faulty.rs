@@ -29,6 +29,8 @@ pub(crate) struct Faults {
     pub(crate) rejected: Mutex<Option<JobId>>,
     /// Number of calls that will fail after the first rejection.
     pub(crate) after_rejection: AtomicU32,
+    /// Number of claims that the database has answered.
+    pub(crate) claim_calls: AtomicUsize,
     /// Number of calls that stored results.
     pub(crate) settle_calls: AtomicUsize,
     /// Number of calls that renewed leases.
@@ -98,7 +100,9 @@ macro_rules! job_store {
         impl JobStore for Faulty {
             async fn claim_batch(&self, claim: Claim) -> Result<Batch, StoreError> {
                 fail(&self.faults.claims)?;
-                self.inner.claim_batch(claim).await
+                let batch = self.inner.claim_batch(claim).await;
+                self.faults.claim_calls.fetch_add(1, Ordering::SeqCst);
+                batch
             }
 
             async fn renew(&self, heartbeats: Vec<Heartbeat>, lease: Duration) -> Result<Vec<LeaseStatus>, StoreError> {
@@ -122,8 +126,8 @@ macro_rules! job_store {
                 }))
             }
 
-            fn listen(&self) -> Listener {
-                self.inner.listen()
+            fn listen(&self, queues: &[QueueName]) -> Listener {
+                self.inner.listen(queues)
             }
 
             async fn enqueue_in(&self, tx: &mut dyn Transaction, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {

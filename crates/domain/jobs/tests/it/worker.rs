@@ -16,3 +16,4 @@ mod remote;
 mod schedules;
 mod shares;
 mod shutdown;
+mod waiting;

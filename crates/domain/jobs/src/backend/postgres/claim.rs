@@ -69,6 +69,7 @@ pub(super) async fn claim(
     let batch = Batch {
         jobs: found.jobs,
         throttled: found.throttled,
+        is_worker_full: found.is_worker_full,
     };
     Ok(Some((batch, ends)))
 }
@@ -77,6 +78,7 @@ pub(super) async fn claim(
 struct Found {
     jobs: Vec<Claimed>,
     throttled: Vec<Throttled>,
+    is_worker_full: bool,
     /// Jobs from the index of returned jobs. They say nothing about the end of the scan.
     returned: HashSet<JobId>,
     /// Whether quotas may have been cut: by the limit of the claim, or by suspects in the queue or at the worker.
@@ -92,6 +94,7 @@ impl Found {
         let mut found = Self {
             jobs: Vec::with_capacity(rows.len()),
             throttled: Vec::new(),
+            is_worker_full: first.try_get("is_worker_full")?,
             returned: HashSet::new(),
             is_cut: false,
             searched_at: Timestamp::from_datetime(first.try_get("searched_at")?),

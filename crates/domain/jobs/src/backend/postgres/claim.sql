@@ -85,7 +85,7 @@ WITH turn AS MATERIALIZED (
 SELECT id, attempt, queue, kind, priority, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, failures, lost_leases, 0 AS crashes, traceparent, published_at, created_at, run_at, waiting_since,
     claimed_at, concurrency_key IS NOT NULL, statement_timestamp() AS searched_at, returned, has_suspected, (SELECT gives_way FROM turn),
-    rated_queues, credits_us, intervals_us
+    rated_queues, credits_us, intervals_us, (SELECT coalesce(room = 0, false) FROM allowed) AS is_worker_full
 FROM (SELECT coalesce(bool_or(suspected), false) OR (SELECT room IS NOT NULL FROM allowed) AS has_suspected FROM picked) AS found
 CROSS JOIN buckets
 CROSS JOIN paid

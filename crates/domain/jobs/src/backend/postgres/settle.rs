@@ -1,4 +1,4 @@
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Timestamp, Uuid};
@@ -41,6 +41,8 @@ pub(super) struct Settled<T> {
     pub(super) results: Vec<T>,
     /// Whether a job with a concurrency key has ended, so that the next one may be ready.
     pub(super) frees_place: bool,
+    /// Names of the jobs' queues.
+    pub(super) queues: BTreeSet<String>,
 }
 
 impl<T> Settled<T> {
@@ -49,15 +51,18 @@ impl<T> Settled<T> {
         result: impl Fn(&PgRow) -> Result<T, StoreError>,
     ) -> Result<Self, StoreError> {
         let mut frees_place = false;
+        let mut queues = BTreeSet::new();
         let mut results = Vec::with_capacity(rows.len());
         for row in rows {
             let is_freed: bool = row.try_get("frees_place")?;
             frees_place |= is_freed;
+            queues.insert(row.try_get("queue")?);
             results.push(result(row)?);
         }
         Ok(Self {
             results,
             frees_place,
+            queues,
         })
     }
 }
@@ -76,6 +81,7 @@ pub(super) async fn settle(
     Ok(Settled {
         results: verdicts(&fences, done.into_iter().chain(second.results)),
         frees_place: first.frees_place || second.frees_place,
+        queues: first.queues.into_iter().chain(second.queues).collect(),
     })
 }
 
@@ -98,6 +104,7 @@ pub(super) async fn try_settle(
     Ok(Settled {
         results: verdicts.map(verdict).collect(),
         frees_place: valid.frees_place,
+        queues: valid.queues,
     })
 }
 

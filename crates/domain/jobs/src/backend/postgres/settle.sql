@@ -72,11 +72,11 @@ WITH given AS (
     FROM given AS g JOIN stanchion_jobs.jobs AS old ON old.id = ANY (ARRAY[g.id]) --? requeues
     WHERE j.id = ANY (ARRAY[g.id]) AND j.attempt IS NOT DISTINCT FROM g.attempt AND j.lease IS NOT DISTINCT FROM g.lease --? requeues
         AND g.state IN ('waiting', 'parked') AND NOT j.cancel_requested --? requeues
-    RETURNING j.id, j.attempt, g.lease, j.input, old.alone, g.is_crash, g.crashes, g.clears_input --? requeues
+    RETURNING j.id, j.attempt, g.lease, j.queue, j.input, old.alone, g.is_crash, g.crashes, g.clears_input --? requeues
 ), settled AS (
-    SELECT id, attempt, lease, input, alone, is_crash, crashes, clears_input, concurrency_key IS NOT NULL AS frees_place FROM ended
+    SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, concurrency_key IS NOT NULL AS frees_place FROM ended
     UNION ALL --? requeues
-    SELECT id, attempt, lease, input, alone, is_crash, crashes, clears_input, false FROM requeued --? requeues
+    SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, false FROM requeued --? requeues
 ), suspected AS (
     INSERT INTO stanchion_jobs.suspects AS s (input, crashes, last_at)
     SELECT input, greatest(sum(crashes), 1), clock_timestamp()
@@ -87,4 +87,4 @@ WITH given AS (
     DELETE FROM stanchion_jobs.suspects AS s USING settled AS t
     WHERE t.alone AND t.clears_input AND s.input = t.input
 )
-SELECT id, attempt, lease, frees_place FROM settled
+SELECT id, attempt, lease, queue, frees_place FROM settled

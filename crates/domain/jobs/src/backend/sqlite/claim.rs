@@ -42,7 +42,10 @@ pub(super) fn claim(
 ) -> Result<Batch, StoreError> {
     let mut reserved = connection.prepare_cached(RESERVED)?;
     if reserved.exists((claim.holder.worker.as_str(), now.as_micros()))? {
-        return Ok(Batch::default());
+        return Ok(Batch {
+            is_worker_full: true,
+            ..Batch::default()
+        });
     }
     // Usually there are none, and the inputs need not be looked up.
     let has_suspected = connection
@@ -75,7 +78,11 @@ pub(super) fn claim(
         }
     }
     let throttled = buckets.into_iter().filter_map(Bucket::throttled).collect();
-    Ok(Batch { jobs, throttled })
+    Ok(Batch {
+        jobs,
+        throttled,
+        is_worker_full: max_jobs == 0,
+    })
 }
 
 /// Returns the number of further leases that a worker may get: suspects with this group limit, or other jobs.

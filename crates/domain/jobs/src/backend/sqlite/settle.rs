@@ -47,29 +47,40 @@ struct HeldJob {
     cancel_requested: bool,
     unique: Unique,
     has_started: bool,
+    queue: String,
     concurrency_key: Option<Key>,
 }
 
 /// A unique key with the number of its scope.
 type Unique = Option<([u8; 32], i16)>;
 
-/// Ends attempts. Returns one verdict for each settlement, and whether a blocked job got a place.
+/// Effects of ended attempts that concern workers.
+#[derive(Default)]
+pub(super) struct Effects {
+    /// Whether a blocked job got a place.
+    pub(super) has_admitted: bool,
+    /// Names of the jobs' queues.
+    pub(super) queues: BTreeSet<String>,
+}
+
+/// Ends attempts. Returns one verdict for each settlement, and their effects.
 pub(super) fn settle(
     connection: &Connection,
     now: Timestamp,
     settlements: Vec<Settlement>,
-) -> Result<(Vec<Verdict>, bool), StoreError> {
+) -> Result<(Vec<Verdict>, Effects), StoreError> {
     let (fences, endings) = by_fence(settlements)?;
-    let (valid, has_admitted) = apply(connection, now, &endings)?;
-    Ok((verdicts(&fences, valid), has_admitted))
+    let (valid, effects) = apply(connection, now, &endings)?;
+    Ok((verdicts(&fences, valid), effects))
 }
 
-/// Applies the endings whose fences are valid. Returns those fences, and whether a blocked job got a place.
+/// Applies the endings whose fences are valid. Returns those fences, and their effects.
 fn apply(
     connection: &Connection,
     now: Timestamp,
     endings: &[Ending],
-) -> Result<(Vec<Fence>, bool), StoreError> {
+) -> Result<(Vec<Fence>, Effects), StoreError> {
+    let mut effects = Effects::default();
     let mut freed = BTreeSet::new();
     let mut applied = Vec::with_capacity(endings.len());
     for ending in endings {
@@ -96,12 +107,12 @@ fn apply(
             clear_input.execute([job.input])?;
         }
         applied.push(ending.fence);
+        effects.queues.insert(job.queue);
     }
-    let mut has_admitted = false;
     for (queue, key) in freed {
-        has_admitted |= admit(connection, now, &queue, &key)?;
+        effects.has_admitted |= admit(connection, now, &queue, &key)?;
     }
-    Ok((applied, has_admitted))
+    Ok((applied, effects))
 }
 
 fn held_job(connection: &Connection, fence: &Fence) -> Result<Option<HeldJob>, StoreError> {
@@ -113,6 +124,7 @@ fn held_job(connection: &Connection, fence: &Fence) -> Result<Option<HeldJob>, S
             cancel_requested: row.get(2)?,
             unique: unique(row, 3)?,
             has_started: row.get(5)?,
+            queue: row.get(6)?,
             concurrency_key: concurrency_key(row, 6)?,
         })
     });

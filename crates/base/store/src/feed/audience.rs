@@ -1,0 +1,92 @@
+//! Recipients of a hint, and their form in a notification.
+
+use std::collections::BTreeSet;
+
+/// First word of a payload that wakes workers. The names of the queues follow, unless it is meant for all.
+const JOBS: &str = "jobs";
+/// PostgreSQL rejects a longer payload.
+const MAX_PAYLOAD_BYTES: usize = 7999;
+
+/// Recipients of a hint. Each idle worker responds to a hint with a claim, so it should get only those about its own queues.
+///
+/// The consumers of the feed are always included, because dead letters appear in it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Audience {
+    /// No workers.
+    #[default]
+    Feed,
+    /// The workers of these queues. Names have no spaces.
+    Queues(BTreeSet<String>),
+    AllQueues,
+}
+
+impl Audience {
+    pub(crate) fn includes(&self, queue: &str) -> bool {
+        match self {
+            Self::Feed => false,
+            Self::Queues(queues) => queues.contains(queue),
+            Self::AllQueues => true,
+        }
+    }
+
+    /// Adds the recipients of another hint.
+    pub(crate) fn add(&mut self, other: Self) {
+        match (&mut *self, other) {
+            (Self::AllQueues, _) | (_, Self::Feed) => {}
+            (Self::Queues(queues), Self::Queues(more)) => queues.extend(more),
+            (_, other) => *self = other,
+        }
+    }
+
+    /// Returns the payload of a notification. If the names do not fit, it is meant for all queues.
+    pub(super) fn to_payload(&self) -> String {
+        match self {
+            Self::Feed => String::new(),
+            Self::Queues(queues) => {
+                let names: Vec<&str> = queues.iter().map(String::as_str).collect();
+                let payload = format!("{JOBS} {}", names.join(" "));
+                if payload.len() > MAX_PAYLOAD_BYTES {
+                    return JOBS.to_owned();
+                }
+                payload
+            }
+            Self::AllQueues => JOBS.to_owned(),
+        }
+    }
+
+    pub(super) fn from_payload(payload: &str) -> Self {
+        match payload.split_once(' ') {
+            Some((JOBS, names)) => Self::Queues(names.split(' ').map(str::to_owned).collect()),
+            None if payload == JOBS => Self::AllQueues,
+            _ => Self::Feed,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn of(queue: &str) -> Audience {
+        Audience::Queues([queue.to_owned()].into())
+    }
+
+    fn received(hints: impl IntoIterator<Item = Audience>) -> Audience {
+        let mut combined = Audience::default();
+        for hint in hints {
+            combined.add(hint);
+        }
+        Audience::from_payload(&combined.to_payload())
+    }
+
+    #[test]
+    fn combined_hints_lose_no_recipient() {
+        assert_eq!(received([Audience::Feed]), Audience::Feed);
+        let both = received([of("mail"), Audience::Feed, of("erp")]);
+        assert!(both.includes("mail") && both.includes("erp") && !both.includes("jobs"));
+        let all = received([of("mail"), Audience::AllQueues, of("erp")]);
+        assert_eq!(all, Audience::AllQueues);
+        let too_many = (0..1000).map(|n| of(&format!("queue-{n}")));
+        assert_eq!(received(too_many), Audience::AllQueues);
+    }
+}
