@@ -23,6 +23,9 @@ const MAX_DELIMITERS: usize = 1_000_000;
 /// Largest size of all files in UTF-16, which are converted in memory.
 const MAX_UTF16_BYTES: u64 = 64 << 20;
 
+/// The usual delimiters.
+pub(super) const DELIMITERS: &[u8] = b"\t;,";
+
 pub(super) const OPEN_QUOTE: &str =
     "a quote is not closed, so this row runs into the following rows";
 
@@ -61,7 +64,7 @@ pub(super) fn header(
     let start = utf16(start).unwrap_or_else(|| start.to_vec());
     let text = UTF_8.decode(&start).0;
     let is_json = |text: &str| text.trim_start().starts_with(['{', '[']);
-    let candidates = b"\t;,".iter().filter_map(|delimiter| {
+    let candidates = DELIMITERS.iter().filter_map(|delimiter| {
         let records = parser(&start[..], *delimiter).into_byte_records().flatten();
         let is_header =
             |record: &ByteRecord| record.iter().filter(|cell| !cell.is_empty()).count() > 1;

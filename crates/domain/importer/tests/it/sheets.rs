@@ -116,6 +116,19 @@ async fn an_export_changes_nothing_in_its_shop_and_recreates_it_in_an_empty_one(
 }
 
 #[tokio::test]
+async fn a_cell_with_any_usual_delimiter_is_quoted() {
+    let subject = Subject::sqlite().await;
+    let product = json!({"name": "Mug;=1+1;", "currency": "EUR", "description": "Tall\t=2+2",
+        "variants": [{"sku": "A", "regular_price": 5, "options": {"Size;=3+3": "b,=4+4"}}]});
+    assert_eq!(subject.import(product.to_string()).await.1, []);
+    let file = export(&subject).await;
+    for cell in ["Mug;=1+1;", "Tall\t=2+2", "option:Size;=3+3", "b,=4+4"] {
+        assert!(file.contains(&format!(",\"{cell}\"")), "{cell}: {file}");
+    }
+    assert_eq!(counts(&subject, &file).await, [0, 0, 1, 0]);
+}
+
+#[tokio::test]
 async fn an_edit_between_the_quotes_of_an_export_does_not_store_them() {
     let subject = Subject::sqlite().await;
     let product = json!({"sku": "A", "name": "Tee", "regular_price": 5, "currency": "EUR", "description": "Soft ", "attributes": {"fit": "true"}});

@@ -409,7 +409,7 @@ async fn unsold_lists_old_variants_without_a_recent_sale(world: World) {
 
 async fn the_stock_has_a_value_and_a_part_without_cost(world: World) {
     let shop = stock_shop(world).await;
-    let formula = json!({"cost": 250, "name": "=1+1", "slug": "sum"});
+    let formula = json!({"cost": 250, "name": "=1+1;=2+2", "slug": "sum"});
     create_product(&shop, "SUM", formula).await;
     shop.edit_product("LAMP", json!({"cost": 1_000})).ok().await;
     shop.create_location("damaged", false).await;
@@ -437,7 +437,7 @@ async fn the_stock_has_a_value_and_a_part_without_cost(world: World) {
     assert_eq!(
         rows,
         [
-            "SUM,'=1+1,,20,2.50,50.00,EUR",
+            "SUM,\"'=1+1;=2+2\",,20,2.50,50.00,EUR",
             "LAMP,Lamp LAMP,,3,10.00,30.00,EUR",
             "VASE,Lamp VASE,,7,,,EUR"
         ]

@@ -12,6 +12,7 @@ use stanchion_kernel::Timestamp;
 
 use super::cells;
 use super::columns::{FIXED, Field, MARKET_FIELDS, Part, market_column};
+use crate::shop_file::table::DELIMITERS;
 
 /// The columns that only editors get. Other exports leave out sales that are not in effect, and without the date columns, an import does
 /// not take that for their removal.
@@ -210,10 +211,23 @@ fn time_cell(time: Timestamp) -> String {
 }
 
 /// Writes a row of a CSV file, with its cells as they are.
-pub fn line(cells: impl Iterator<Item = impl AsRef<[u8]>>) -> Vec<u8> {
-    let mut writer = csv::WriterBuilder::new()
-        .terminator(csv::Terminator::CRLF)
-        .from_writer(Vec::new());
-    let _memory_takes_everything = writer.write_record(cells);
-    writer.into_inner().unwrap_or_default()
+///
+/// A spreadsheet may split at several delimiters at once, so a cell with any of them gets quotes. Otherwise, the name `Mug;=1+1;` would
+/// become a cell with a formula.
+pub fn line(cells: impl Iterator<Item = impl AsRef<str>>) -> Vec<u8> {
+    let needs_quotes = |byte: u8| DELIMITERS.contains(&byte) || b"\"\r\n".contains(&byte);
+    let mut row = String::new();
+    for (at, cell) in cells.enumerate() {
+        if at > 0 {
+            row.push(',');
+        }
+        let cell = cell.as_ref();
+        if cell.bytes().any(needs_quotes) {
+            row.extend(["\"", &cell.replace('"', "\"\""), "\""]);
+        } else {
+            row.push_str(cell);
+        }
+    }
+    row.push_str("\r\n");
+    row.into_bytes()
 }
