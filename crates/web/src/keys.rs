@@ -67,6 +67,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "people_by_account",
             sql: include_str!("../migrations/sqlite/0008_people_by_account.sql"),
         },
+        Migration {
+            version: 9,
+            name: "account_emails",
+            sql: include_str!("../migrations/sqlite/0009_account_emails.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -108,6 +113,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 8,
             name: "people_by_account",
             sql: include_str!("../migrations/postgres/0008_people_by_account.sql"),
+        },
+        Migration {
+            version: 9,
+            name: "account_emails",
+            sql: include_str!("../migrations/postgres/0009_account_emails.sql"),
         },
     ],
 };

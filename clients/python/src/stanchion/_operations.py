@@ -1007,8 +1007,8 @@ class Operations(Transport):
     def link_oidc_account(self, body: types.OidcLinkInput, **options: Unpack[RequestOptions]) -> types.Person:
         """Link your account at the identity provider (`POST /v1/oidc/link`).
 
-        You must have signed in within the last ten minutes. Your password keeps working. If you have already linked an account, you
-        get 403."""
+        You must have signed in within the last ten minutes. Your password keeps working. You get 403 if you have already linked an
+        account, or if the provider does not confirm that this one has your email address."""
         return cast("types.Person", self._send(Route("POST", "/v1/oidc/link", "never", "json", body=body), options))
 
     def create_oidc_session(self, body: types.OidcSessionInput, **options: Unpack[RequestOptions]) -> types.Session:
@@ -3637,8 +3637,8 @@ class AsyncOperations(AsyncTransport):
     async def link_oidc_account(self, body: types.OidcLinkInput, **options: Unpack[RequestOptions]) -> types.Person:
         """Link your account at the identity provider (`POST /v1/oidc/link`).
 
-        You must have signed in within the last ten minutes. Your password keeps working. If you have already linked an account, you
-        get 403."""
+        You must have signed in within the last ten minutes. Your password keeps working. You get 403 if you have already linked an
+        account, or if the provider does not confirm that this one has your email address."""
         return cast("types.Person", await self._send(Route("POST", "/v1/oidc/link", "never", "json", body=body), options))
 
     async def create_oidc_session(self, body: types.OidcSessionInput, **options: Unpack[RequestOptions]) -> types.Session:

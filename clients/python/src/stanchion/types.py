@@ -2143,6 +2143,11 @@ class OidcAccount(TypedDict):
     """
     The account's id there, from the claim `sub`.
     """
+    email: NotRequired[str | None]
+    """
+    The account's verified email address when it was last used; `null` if the provider confirmed none, or if it has not been used
+    since release 0.3.
+    """
 
 
 class OidcLinkInput(TypedDict):

@@ -939,8 +939,8 @@ export class Operations extends Transport {
   /**
    * Link your account at the identity provider (`POST /v1/oidc/link`).
    *
-   * You must have signed in within the last ten minutes. Your password keeps working. If you have already linked an account, you get
-   * 403.
+   * You must have signed in within the last ten minutes. Your password keeps working. You get 403 if you have already linked an
+   * account, or if the provider does not confirm that this one has your email address.
    */
   linkOidcAccount(body: schema.OidcLinkInput, options?: RequestOptions): Promise<schema.Person> {
     return this.send({ method: "POST", path: `/v1/oidc/link`, retry: "never", returns: "json", body }, options);

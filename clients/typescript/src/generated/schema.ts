@@ -1327,7 +1327,8 @@ export interface paths {
         put?: never;
         /**
          * Link your account at the identity provider
-         * @description You must have signed in within the last ten minutes. Your password keeps working. If you have already linked an account, you get 403.
+         * @description You must have signed in within the last ten minutes. Your password keeps working. You get 403 if you have already linked an account,
+         *     or if the provider does not confirm that this one has your email address.
          */
         post: operations["link_oidc_account"];
         delete?: never;
@@ -5924,6 +5925,11 @@ export interface components {
             issuer: string;
             /** @description The account's id there, from the claim `sub`. */
             subject: string;
+            /**
+             * @description The account's verified email address when it was last used; `null` if the provider confirmed none, or if it has not been used
+             *     since release 0.3.
+             */
+            email?: string | null;
         };
         /** @description The identity provider's response for the account to link. */
         OidcLinkInput: {

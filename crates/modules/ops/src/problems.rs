@@ -80,6 +80,7 @@ pub(crate) fn people_problem(error: PeopleError) -> Problem {
         | PeopleError::NoAccess
         | PeopleError::NotLinked
         | PeopleError::UnverifiedEmail
+        | PeopleError::UnacceptableEmail
         | PeopleError::OtherEmail
         | PeopleError::AlreadyLinked
         | PeopleError::AccountTaken

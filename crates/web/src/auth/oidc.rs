@@ -24,7 +24,7 @@ use tokio::sync::OnceCell;
 
 use super::jwks::{self, Jwks};
 use super::token::{OneOrMany, Tokens};
-use crate::people::{Account, Assertion, SESSION_LIFETIME};
+use crate::people::{Assertion, SESSION_LIFETIME};
 use crate::secret::Secret;
 use config::secure_url;
 
@@ -239,10 +239,8 @@ impl Provider {
                 .cloned(),
             verified_email: profile.verified_email(),
             name: profile.name,
-            account: Account {
-                issuer: self.0.issuer.clone(),
-                subject: profile.sub,
-            },
+            issuer: self.0.issuer.clone(),
+            subject: profile.sub,
             age,
         })
     }

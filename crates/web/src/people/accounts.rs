@@ -1,7 +1,8 @@
 //! People who sign in at an identity provider.
 //!
 //! A person is found by issuer and subject. At many providers anyone can choose their own email address, so an address never lets anyone
-//! in. It can only keep someone out: an invitation is refused for another address, and a group adds no one whose address we already know.
+//! in. It can only keep someone out: no account is linked to a person with another address, and a group adds no one whose address we
+//! already know.
 
 use std::time::Duration;
 
@@ -17,7 +18,8 @@ use crate::secret::Secret;
 /// What the provider has confirmed about someone who is signing in.
 #[derive(Debug)]
 pub struct Assertion {
-    pub(crate) account: Account,
+    pub(crate) issuer: String,
+    pub(crate) subject: String,
     pub(crate) name: Option<String>,
     pub(crate) verified_email: Option<String>,
     /// The first configured group of which they are a member.
@@ -29,7 +31,31 @@ pub struct Assertion {
 impl Assertion {
     /// Returns the account's id at the provider.
     pub fn subject(&self) -> &str {
-        &self.account.subject
+        &self.subject
+    }
+
+    fn account(&self) -> Account {
+        Account {
+            issuer: self.issuer.clone(),
+            subject: self.subject.clone(),
+            email: self.email().ok(),
+        }
+    }
+
+    /// Returns the verified address as we store it.
+    fn email(&self) -> Result<String, PeopleError> {
+        let stated = self
+            .verified_email
+            .as_deref()
+            .ok_or(PeopleError::UnverifiedEmail)?;
+        // The Kelvin sign lowercases to `k`, so an address that is different at the provider would become a colleague's here.
+        let imitates_ascii =
+            |c: char| !c.is_ascii() && c.to_lowercase().any(|lower| lower.is_ascii());
+        let email = normalize_email(stated);
+        if stated.contains(imitates_ascii) || !model::is_email(&email) {
+            return Err(PeopleError::UnacceptableEmail);
+        }
+        Ok(email)
     }
 }
 
@@ -47,13 +73,14 @@ impl People {
             let person = self.accept_invitation(&mut tx, token, &assertion).await?;
             entries.push(linked(person.as_actor(browser), &person));
             person
-        } else if let Some(person) = rows::find_by_account(&mut tx, &assertion.account).await? {
+        } else if let Some(person) = rows::find_by_account(&mut tx, &assertion.account()).await? {
             person
         } else {
             let person = self.add_member(&mut tx, &assertion).await?;
             entries.push(linked(person.as_actor(browser), &person));
             person
         };
+        person.account = Some(assertion.account());
         let mut ended = Vec::new();
         if person.group.is_some() {
             let Some(group) = assertion.group else {
@@ -71,8 +98,8 @@ impl People {
                 entries.push(updated);
             }
             person.group = Some(group.name);
-            rows::update(&mut tx, &person).await?;
         }
+        rows::update(&mut tx, &person).await?;
         let proof = Proof::Provider { age: assertion.age };
         let session = self
             .add_session(&mut tx, person, proof, browser, &mut ended)
@@ -82,7 +109,7 @@ impl People {
         Ok(session)
     }
 
-    /// Links the caller's own person to an account. Their password stays.
+    /// Links the caller's own person to an account with the same address. Their password stays.
     ///
     /// Only a new password or a reset unlinks an account. Otherwise, someone could swap their company's account for one that it cannot disable.
     pub async fn link_account(
@@ -97,12 +124,12 @@ impl People {
         if person.account.is_some() {
             return Err(PeopleError::AlreadyLinked);
         }
-        link(&mut tx, &mut person, &assertion.account).await?;
+        link(&mut tx, &mut person, &assertion).await?;
         self.commit(tx, [linked(by.into(), &person)], &[]).await?;
         Ok(person)
     }
 
-    /// Uses up a link. It must come with its person's address, or a forwarded link would bring in an account from outside the company.
+    /// Uses up a link.
     async fn accept_invitation(
         &self,
         tx: &mut Tx,
@@ -112,14 +139,11 @@ impl People {
         let mut person = rows::find_one(tx, rows::by_link(self.keys.hash(&token.0), false))
             .await?
             .ok_or(PeopleError::InvalidLink)?;
-        if verified_email(assertion)? != person.email {
-            return Err(PeopleError::OtherEmail);
-        }
         // An account that is about to be refused must not replace the member's own.
         if person.group.is_some() && assertion.group.is_none() {
             return Err(PeopleError::NoAccess);
         }
-        link(tx, &mut person, &assertion.account).await?;
+        link(tx, &mut person, assertion).await?;
         rows::delete_link(tx, person.id).await?;
         Ok(person)
     }
@@ -127,8 +151,8 @@ impl People {
     /// Adds a group's member at their first sign-in.
     async fn add_member(&self, tx: &mut Tx, assertion: &Assertion) -> Result<Person, PeopleError> {
         let group = assertion.group.as_ref().ok_or(PeopleError::NoAccess)?;
-        let email = verified_email(assertion)?;
-        if rows::was_removed(tx, &assertion.account, email.clone()).await? {
+        let email = assertion.email()?;
+        if rows::was_removed(tx, &assertion.account(), email.clone()).await? {
             return Err(PeopleError::NoAccess);
         }
         let name = assertion
@@ -145,7 +169,7 @@ impl People {
             .await?
             .ok_or(PeopleError::NotLinked)?;
         person.group = Some(group.name.clone());
-        link(tx, &mut person, &assertion.account).await?;
+        link(tx, &mut person, assertion).await?;
         Ok(person)
     }
 
@@ -165,26 +189,22 @@ impl People {
     }
 }
 
-async fn link(tx: &mut Tx, person: &mut Person, account: &Account) -> Result<(), PeopleError> {
+/// Links an account. It must have the person's address, or it could be a private one that the company cannot disable.
+async fn link(tx: &mut Tx, person: &mut Person, assertion: &Assertion) -> Result<(), PeopleError> {
     // The account would outlast the demo's temporary API key.
     if person.process_tag.is_some() {
         return Err(PeopleError::TemporaryCaller);
     }
-    let holder = rows::find_by_account(tx, account).await?;
+    if assertion.email()? != person.email {
+        return Err(PeopleError::OtherEmail);
+    }
+    let account = assertion.account();
+    let holder = rows::find_by_account(tx, &account).await?;
     if holder.is_some_and(|holder| holder.id != person.id) {
         return Err(PeopleError::AccountTaken);
     }
-    person.account = Some(account.clone());
+    person.account = Some(account);
     Ok(rows::update(tx, person).await?)
-}
-
-fn verified_email(assertion: &Assertion) -> Result<String, PeopleError> {
-    assertion
-        .verified_email
-        .as_deref()
-        .map(normalize_email)
-        .filter(|email| model::is_email(email))
-        .ok_or(PeopleError::UnverifiedEmail)
 }
 
 fn linked(actor: Actor, person: &Person) -> Entry {
@@ -192,6 +212,10 @@ fn linked(actor: Actor, person: &Person) -> Entry {
     entry(actor, Action::PersonLinked, person)
         .detail("issuer", account.map(|account| account.issuer.as_str()))
         .detail("subject", account.map(|account| account.subject.as_str()))
+        .detail(
+            "account_email",
+            account.and_then(|account| account.email.as_deref()),
+        )
         .detail("role", person.role.as_str())
         .detail("group", person.group.as_deref())
 }

@@ -8,7 +8,7 @@ WITH RECURSIVE link AS (
     SELECT parent.creator_key, parent.creator_person, parent.orphaned_at
     FROM ancestor JOIN stanchion_web.keys AS parent ON parent.id = ancestor.creator_key
 )
-SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group
+SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, oidc_email, role_group
 FROM link JOIN stanchion_web.people ON id = person_id
 WHERE NOT EXISTS (SELECT 1 FROM stanchion_web.keys AS k WHERE k.id = creator_id AND revoked_at IS NOT NULL)
     AND NOT EXISTS (

@@ -65,6 +65,9 @@ pub struct Account {
     pub issuer: String,
     /// The account's id there, from the claim `sub`.
     pub subject: String,
+    /// The account's verified email address when it was last used; `null` if the provider confirmed none, or if it has not been used
+    /// since release 0.3.
+    pub email: Option<String>,
 }
 
 /// The ways in which people can sign in.
@@ -183,8 +186,15 @@ pub enum PeopleError {
     /// The provider does not vouch for the account's address.
     #[error("the identity provider has not verified your email address; ask its administrator")]
     UnverifiedEmail,
-    /// The link was made for another address than the account's.
-    #[error("this link is for another email address than that of your company account")]
+    /// The account's address is malformed, or could pass for another one.
+    #[error(
+        "your company account's email address has a character that we do not accept; ask the identity provider's administrator"
+    )]
+    UnacceptableEmail,
+    /// The person has another address than the account.
+    #[error(
+        "your company account has another email address than the one that was invited; use the matching account, or ask an owner to invite this address"
+    )]
     OtherEmail,
     /// The person has an account.
     #[error("you have already linked a company account; ask an owner to reset your sign-in")]

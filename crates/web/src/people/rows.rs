@@ -8,10 +8,12 @@ use super::model::{Account, Browser, ListedSession, NewPerson, Person, SignInMet
 use crate::role::Role;
 
 const BY_EMAIL: &str =
-    "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group
+    "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at,
+        oidc_issuer, oidc_subject, oidc_email, role_group
     FROM stanchion_web.people WHERE email = $1 AND removed_at IS NULL";
 const BY_ACCOUNT: &str =
-    "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group
+    "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at,
+        oidc_issuer, oidc_subject, oidc_email, role_group
     FROM stanchion_web.people WHERE oidc_issuer = $1 AND oidc_subject = $2 AND removed_at IS NULL";
 const BY_LINK: &str = include_str!("by_link.sql");
 const IF_ORPHANED: &str = include_str!("if_orphaned.sql");
@@ -36,7 +38,8 @@ pub(super) async fn lock(store: &Store) -> Result<Tx, StoreError> {
 }
 
 pub(super) fn list(before: Uuid, limit: u32) -> Query {
-    let sql = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group
+    let sql = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at,
+        oidc_issuer, oidc_subject, oidc_email, role_group
         FROM stanchion_web.people WHERE id < $1 ORDER BY id DESC LIMIT $2";
     Query::new("person_list", sql)
         .bind(before)
@@ -44,7 +47,8 @@ pub(super) fn list(before: Uuid, limit: u32) -> Query {
 }
 
 pub(super) fn by_id(id: Uuid) -> Query {
-    let sql = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group
+    let sql = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at,
+        oidc_issuer, oidc_subject, oidc_email, role_group
         FROM stanchion_web.people WHERE id = $1";
     Query::new("person_by_id", sql).bind(id)
 }
@@ -97,10 +101,13 @@ pub(super) fn if_orphaned(key: Uuid) -> Query {
 pub(super) fn person(row: &Row<'_>) -> Result<Person, StoreError> {
     let issuer: Option<String> = row.get("oidc_issuer")?;
     let subject: Option<String> = row.get("oidc_subject")?;
+    let email = row.get("oidc_email")?;
     Ok(Person {
-        account: issuer
-            .zip(subject)
-            .map(|(issuer, subject)| Account { issuer, subject }),
+        account: issuer.zip(subject).map(|(issuer, subject)| Account {
+            issuer,
+            subject,
+            email,
+        }),
         group: row.get("role_group")?,
         id: row.get("id")?,
         name: row.lossy_text("name")?,
@@ -123,7 +130,8 @@ pub(super) async fn insert(
 ) -> Result<Option<Person>, StoreError> {
     let sql = "INSERT INTO stanchion_web.people (id, name, email, role, created_at, created_by)
         VALUES ($1, $2, $3, $4, now(), $5) ON CONFLICT DO NOTHING
-        RETURNING id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at, oidc_issuer, oidc_subject, role_group";
+        RETURNING id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at,
+            oidc_issuer, oidc_subject, oidc_email, role_group";
     let insert = Query::new("person_insert", sql)
         .bind(id)
         .bind(new.name)
@@ -135,7 +143,7 @@ pub(super) async fn insert(
 
 pub(super) async fn update(tx: &mut Tx, person: &Person) -> Result<(), StoreError> {
     let sql = "UPDATE stanchion_web.people
-        SET name = $2, password_hash = $3, process_tag = $4, oidc_issuer = $5, oidc_subject = $6, role_group = $7,
+        SET name = $2, password_hash = $3, process_tag = $4, oidc_issuer = $5, oidc_subject = $6, role_group = $7, oidc_email = $8,
             former_oidc_subject = coalesce(nullif(oidc_subject, $6), former_oidc_subject)
         WHERE id = $1";
     let account = person.account.as_ref();
@@ -146,7 +154,8 @@ pub(super) async fn update(tx: &mut Tx, person: &Person) -> Result<(), StoreErro
         .bind(person.process_tag.clone())
         .bind(account.map(|account| account.issuer.clone()))
         .bind(account.map(|account| account.subject.clone()))
-        .bind(person.group.clone());
+        .bind(person.group.clone())
+        .bind(account.and_then(|account| account.email.clone()));
     execute(tx, update).await
 }
 

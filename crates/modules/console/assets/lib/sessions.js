@@ -67,6 +67,8 @@ function companyAccount({ group, oidc_account }, done) {
     done();
   }
   if (group) return h("p", {}, `Your role comes from the group “${group}”.`);
+  if (oidc_account?.email)
+    return h("p", {}, `Your company account ${oidc_account.email} is linked.`);
   if (oidc_account) return h("p", {}, "Your company account is linked.");
   return providerButton("Link company account", true, link);
 }

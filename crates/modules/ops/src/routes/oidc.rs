@@ -126,7 +126,8 @@ pub(crate) async fn create_oidc_session(
 
 /// Link your account at the identity provider
 ///
-/// You must have signed in within the last ten minutes. Your password keeps working. If you have already linked an account, you get 403.
+/// You must have signed in within the last ten minutes. Your password keeps working. You get 403 if you have already linked an account,
+/// or if the provider does not confirm that this one has your email address.
 #[utoipa::path(post, path = "/v1/oidc/link", tag = "people", request_body = OidcLinkInput, responses(
     (status = 200, description = "The person", body = PersonView),
     ContentProblems,

@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use reqwest::{Method, RequestBuilder, Response};
 use serde_json::{Value, json};
 use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_store::query::Query;
 use stanchion_testkit::{
     DatabaseKind, Fetch as _, Fixture, Pending as _, assert_contains, id_of, on_both_databases,
 };
@@ -22,6 +23,8 @@ use provider::{Provider, parameters};
 on_both_databases! {
     an_account_or_an_address_alone_grants_nothing
     an_invitation_links_only_an_account_with_its_verified_address
+    a_person_links_only_an_account_with_their_verified_address
+    an_older_link_keeps_working_and_shows_its_address
     a_role_follows_its_group_at_each_sign_in
     the_audit_log_follows_a_member_and_an_invited_person
     a_removed_person_stays_out_until_they_are_invited_again
@@ -103,6 +106,11 @@ impl Flow {
 /// Returns the claims about someone who is in these groups.
 fn account(name: &str, groups: &[&str]) -> Value {
     json!({"sub": format!("id-of-{name}"), "name": name, "email": format!("{name}@shop.example"), "email_verified": true, "groups": groups})
+}
+
+/// Returns the claims about an account that has another person's address.
+fn with_address_of(name: &str, account: Value) -> Value {
+    merged(account, &json!({"email": format!("{name}@shop.example")}))
 }
 
 impl Company {
@@ -265,6 +273,60 @@ async fn an_invitation_links_only_an_account_with_its_verified_address(company: 
     assert_forbidden(flow.finish(&company.shop, &body), "no access").await;
 }
 
+async fn a_person_links_only_an_account_with_their_verified_address(company: Company) {
+    let shop = &company.shop;
+    let kim = shop.join("kim", "owner").await;
+    let invitation = shop.invite(&shop.key, "kai", "owner").created().await;
+    let unverified = merged(account("kim", &[]), &json!({"email_verified": false}));
+    // U+212A is the Kelvin sign.
+    for (account, why) in [
+        (account("private", &[]), "another email address"),
+        (unverified, "not verified"),
+        (account("\u{212A}im", &[]), "do not accept"),
+    ] {
+        assert_forbidden(company.link(&kim, &account), why).await;
+        assert_forbidden(company.sign_in(&account), "no access").await;
+    }
+    let imitation = account("\u{212A}ai", &[]);
+    assert_forbidden(company.accept(&invitation, &imitation), "do not accept").await;
+    let member = account("\u{212A}en", &["admins"]);
+    assert_forbidden(company.sign_in(&member), "do not accept").await;
+    let session = company
+        .sign_in(&account("Örjan", &["editors"]))
+        .created()
+        .await;
+    assert_eq!(session["person"]["email"], "örjan@shop.example");
+
+    let linked = company.link(&kim, &account("KIM", &[])).ok().await;
+    assert_eq!(linked["oidc_account"]["email"], "kim@shop.example");
+    let log = shop.get("/v1/audit-log?action=person.linked").await;
+    assert_eq!(
+        log["items"][0]["details"]["account_email"],
+        "kim@shop.example"
+    );
+}
+
+async fn an_older_link_keeps_working_and_shows_its_address(company: Company) {
+    let shop = &company.shop;
+    let ed = shop.join("ed", "editor").await;
+    // Release 0.3 linked any account, and stored no address.
+    let sql = "UPDATE stanchion_web.people SET oidc_issuer = $1, oidc_subject = 'id-of-private'";
+    let link = Query::new("old_release", sql).bind(company.provider.issuer.clone());
+    link.execute(&shop.world.store).await.unwrap();
+    let shown = async || shop.get(&ed.path).await["oidc_account"]["email"].take();
+    assert_eq!(shown().await, Value::Null);
+
+    let private = account("private", &[]);
+    assert_eq!(company.browser(&private).await.path, ed.path);
+    assert_eq!(shown().await, "private@shop.example");
+    let unverified = merged(
+        with_address_of("ed", private),
+        &json!({"email_verified": false}),
+    );
+    assert_eq!(company.browser(&unverified).await.path, ed.path);
+    assert_eq!(shown().await, Value::Null);
+}
+
 async fn a_role_follows_its_group_at_each_sign_in(company: Company) {
     let shop = &company.shop;
     let owner = company
@@ -359,7 +421,10 @@ async fn a_removed_person_stays_out_until_they_are_invited_again(company: Compan
     let never_linked = shop.join("ed", "editor").await;
     let unlinked = shop.join("wes", "warehouse").await;
     let former = account("wes.at.work", &["editors"]);
-    company.link(&unlinked, &former).ok().await;
+    company
+        .link(&unlinked, &with_address_of("wes", former.clone()))
+        .ok()
+        .await;
     let reset = company.as_admin(Method::POST, &format!("{}/password-link", unlinked.path));
     reset.fetch().created().await;
     for browser in [&member, &never_linked, &unlinked] {
@@ -419,11 +484,12 @@ async fn a_linked_owner_counts_as_an_owner_and_a_member_does_not(company: Compan
     let ann = company.shop.join("ann", "owner").await;
     let bob = company.shop.join("bob", "owner").await;
     company.browser(&account("max", &["admins"])).await;
-    let private = account("ann.at.work", &[]);
-    let linked = company.link(&ann, &private).ok().await;
+    let at_work = with_address_of("ann", account("ann.at.work", &[]));
+    let linked = company.link(&ann, &at_work).ok().await;
     assert_eq!(linked["oidc_account"]["subject"], "id-of-ann.at.work");
-    assert_eq!(company.browser(&private).await.path, ann.path);
-    assert_forbidden(company.link(&bob, &private), "another person").await;
+    assert_eq!(company.browser(&at_work).await.path, ann.path);
+    let renamed = with_address_of("bob", at_work);
+    assert_forbidden(company.link(&bob, &renamed), "another person").await;
 
     // Bob has only a password, which this server does not accept.
     let remove = |browser: &Browser| {
@@ -441,7 +507,7 @@ async fn a_linked_owner_counts_as_an_owner_and_a_member_does_not(company: Compan
 
 async fn a_new_password_or_a_reset_unlinks_a_thiefs_account(company: Company) {
     let shop = &company.shop;
-    let thief = account("thief", &[]);
+    let thief = with_address_of("ed", account("thief", &[]));
     let ed = shop.join("ed", "editor").await;
     company.link(&ed, &thief).ok().await;
     let change = json!({"email": "ed@shop.example", "password": PASSWORD, "new_password": "walnut comet harbor"});

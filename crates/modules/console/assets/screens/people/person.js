@@ -52,6 +52,8 @@ export async function personPage(view, id) {
         Role: words(person.role),
         "Role from group": person.group,
         "Company account": person.oidc_account?.subject,
+        "Account’s email":
+          person.oidc_account && (person.oidc_account.email ?? "Not known"),
         [person.group ? "Joined" : "Invited"]: time(person.created_at),
         Removed: person.removed_at && time(person.removed_at),
         Activity:

@@ -168,6 +168,8 @@ exports.companyAccount = async (user) => {
   await user.sees("has no access to this shop", user.dialog);
   await authenticate(user, "Ann");
   await isSignedIn(user, "Ann");
+  await user.press("Password and sessions");
+  await user.sees("Your company account ann@shop.example is linked");
 
   assert.equal((await stolen.finish()).status, 201);
   assert.equal((await stolen.finish()).status, 403);
