@@ -245,13 +245,17 @@ impl People {
         })
     }
 
+    /// Returns those of the API keys that are orphaned.
+    pub async fn orphaned_keys(&self, keys: &[Uuid]) -> Result<Vec<Uuid>, StoreError> {
+        rows::orphaned(keys)
+            .read(&self.store, |row| row.get("id"))
+            .await
+    }
+
     /// Checks that a caller may revoke API keys. That is urgent and grants nothing, so it needs neither the lock nor a recent sign-in.
     pub async fn check_revoker(&self, by: &Caller) -> Result<(), PeopleError> {
         if let Identity::Key(id) = by.identity
-            && !rows::if_orphaned(id)
-                .read(&self.store, |_| Ok(()))
-                .await?
-                .is_empty()
+            && self.orphaned_keys(&[id]).await?.contains(&id)
         {
             return Err(PeopleError::OrphanedKey);
         }
@@ -391,7 +395,7 @@ impl People {
             if !rows::is_recent_session(&mut tx, id, RECENT_SIGN_IN).await? {
                 return Err(PeopleError::ReauthenticationRequired);
             }
-        } else if rows::exists(&mut tx, rows::if_orphaned(id)).await? {
+        } else if rows::exists(&mut tx, rows::orphaned(&[id])).await? {
             return Err(PeopleError::OrphanedKey);
         }
         Ok(tx)

@@ -1804,6 +1804,11 @@ class Key(TypedDict):
     """
     Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token. `null` for the command line.
     """
+    orphaned: NotRequired[bool]
+    """
+    Whether the key stems from a person who was removed, got another role or password, or has their role from a group. It can then
+    manage neither people nor keys, but keeps its other rights until you revoke it.
+    """
 
 
 KeyInputLimits: TypeAlias = list[str]

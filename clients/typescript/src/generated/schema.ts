@@ -5177,6 +5177,11 @@ export interface components {
              * @example key:01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57
              */
             created_by?: string | null;
+            /**
+             * @description Whether the key stems from a person who was removed, got another role or password, or has their role from a group. It can then
+             *     manage neither people nor keys, but keeps its other rights until you revoke it.
+             */
+            orphaned?: boolean;
         };
         /** @description New API key. */
         KeyInput: {

@@ -64,7 +64,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         Route::new(
             routes!(audit_log::list_audit_entries),
             Key(Scope::Ops),
-            Lists,
+            Control,
         )
         .compressed(),
         Route::new(routes!(keys::current::get_current_key), AnyKey, Control),

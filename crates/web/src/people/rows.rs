@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use serde_json::json;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError, Tx, TxKind};
@@ -16,7 +17,7 @@ const BY_ACCOUNT: &str =
         oidc_issuer, oidc_subject, oidc_email, role_group
     FROM stanchion_web.people WHERE oidc_issuer = $1 AND oidc_subject = $2 AND removed_at IS NULL";
 const BY_LINK: &str = include_str!("by_link.sql");
-const IF_ORPHANED: &str = include_str!("if_orphaned.sql");
+const ORPHANED: &str = include_str!("orphaned.sql");
 const ORPHAN_KEYS: &str = "UPDATE stanchion_web.keys SET orphaned_at = now() WHERE creator_person = $1 AND orphaned_at IS NULL";
 const DELETE_LINKS: &str =
     "DELETE FROM stanchion_web.password_links WHERE person_id = $1 OR creator_id = $1";
@@ -93,9 +94,9 @@ pub(super) async fn was_removed(
     exists(tx, find).await
 }
 
-/// Returns a row if the API key is orphaned.
-pub(super) fn if_orphaned(key: Uuid) -> Query {
-    Query::new("key_orphaned", IF_ORPHANED).bind(key)
+/// Lists those of the API keys that are orphaned.
+pub(super) fn orphaned(keys: &[Uuid]) -> Query {
+    Query::new("key_orphaned", ORPHANED).bind(json!(keys).to_string())
 }
 
 pub(super) fn person(row: &Row<'_>) -> Result<Person, StoreError> {
@@ -396,7 +397,7 @@ mod tests {
             BY_EMAIL,
             BY_LINK,
             DELETE_LINKS,
-            IF_ORPHANED,
+            ORPHANED,
             ORPHAN_KEYS,
             SESSIONS_OF,
             TRIM_SESSIONS,
@@ -405,7 +406,9 @@ mod tests {
             let plan = file
                 .plan(for_sqlite(sql))
                 .replace("SCAN ancestor", "")
-                .replace("SCAN link", "");
+                .replace("SCAN json_each", "")
+                .replace("SCAN link", "")
+                .replace("SCAN orphan", "");
             assert_lacks(&plan, "SCAN");
         }
     }

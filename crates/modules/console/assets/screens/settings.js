@@ -112,7 +112,7 @@ function keys(view) {
   /** @param {Schemas["Key"]} key */
   const state = (key) =>
     isValid(key)
-      ? badge("Valid", "good")
+      ? [badge("Valid", "good"), " ", key.orphaned && badge("Orphaned", "warn")]
       : badge(key.revoked_at ? "Revoked" : "Expired");
   /** @param {Schemas["Key"]} key */
   const scopes = ({ scopes }) =>

@@ -167,6 +167,6 @@ async fn details(ops: &Ops, id: Uuid) -> Result<PersonDetails, Problem> {
     Ok(PersonDetails {
         creations,
         person: person.into(),
-        valid_keys: keys.into_iter().map(KeyView::from).collect(),
+        valid_keys: KeyView::list(&ops.people, keys).await?,
     })
 }

@@ -460,6 +460,7 @@ async fn a_members_session_is_short_and_their_keys_manage_nothing(company: Compa
             .fetch()
             .created()
             .await;
+        assert_eq!(created["orphaned"], expected == 403);
         let key = created["key"].as_str().unwrap();
         assert_eq!(shop.get_as(key, "/v1/locations").status().await, 200);
         assert_eq!(shop.invite(key, name, "owner").await.status(), expected);

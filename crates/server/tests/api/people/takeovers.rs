@@ -7,7 +7,9 @@ use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::{ApiKey, Scope};
 
 use super::shop::{Browser, PASSWORD, person};
+use crate::guard;
 use crate::shop::Shop;
+use crate::world::each;
 
 const NEW_PASSWORD: &str = "walnut comet harbor";
 
@@ -16,6 +18,7 @@ on_both_databases! {
     keys_of_people_whom_the_previous_release_removed_manage_nothing
     a_link_ends_with_the_key_that_created_it
     a_key_can_reset_the_password_of_its_own_creator
+    an_orphaned_key_is_marked_and_cannot_block_the_audit_log
     no_key_slips_past_a_new_password
     an_old_session_needs_the_password_to_grant_access
     signing_in_ends_the_session_of_the_same_browser
@@ -148,6 +151,45 @@ async fn keys_manage_nothing_after_their_owner_has_lost_authority(shop: Shop) {
     shop.use_link(&unaffected.invitation, PASSWORD)
         .created()
         .await;
+}
+
+async fn an_orphaned_key_is_marked_and_cannot_block_the_audit_log(shop: Shop) {
+    let ann = shop.join("ann", "owner").await;
+    Kept::by(&shop, &ann, "colleague").await;
+    let max = shop.join("max", "owner").await;
+    let kept = Kept::by(&shop, &max, "friend").await;
+    let marks = async |query: &str| {
+        each(
+            &shop.get(&format!("/v1/keys?{query}")).await["items"],
+            "/orphaned",
+        )
+    };
+    assert_eq!(marks("limit=3").await, json!([false, false, false]));
+    let removed = shop.request(Method::DELETE, &max.path).fetch().ok().await;
+    assert_eq!(
+        each(&removed["valid_keys"], "/orphaned"),
+        json!([true, true, true])
+    );
+    assert_eq!(
+        marks("").await,
+        json!([true, true, true, false, false, false, false])
+    );
+    // The key that names the person is on another page.
+    assert_eq!(marks("limit=1").await, json!([true]));
+
+    let key = &kept.keys[0];
+    let read = |path| shop.in_browser(&ann, Method::GET, path).status();
+    let limit =
+        json!({"rate": {"tokens": 1, "period_seconds": 86_400}, "burst": 1, "per": "route"});
+    let store = shop.world.request(Method::PUT, "/v1/limits/all");
+    store.bearer_auth(key).json(&limit).fetch().created().await;
+    for (path, expected) in [("/v1/locations", [200, 429]), ("/v1/audit-log", [200, 200])] {
+        assert_eq!([read(path).await, read(path).await], expected, "{path}");
+    }
+    let block = json!({"scope": "class:lists", "requests_per_second": 0});
+    guard::start(&shop.world, key, "lists", block).await;
+    assert_eq!(read("/v1/products").await, 503);
+    assert_eq!(read("/v1/audit-log").await, 200);
 }
 
 async fn keys_of_people_whom_the_previous_release_removed_manage_nothing(shop: Shop) {

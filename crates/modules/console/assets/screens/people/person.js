@@ -91,7 +91,7 @@ function creationTable(view, { valid_keys, creations }) {
   ];
   const rows = [
     ...valid_keys.map((key) => ({
-      kind: "API key",
+      kind: key.orphaned ? "Orphaned API key" : "API key",
       name: key.name,
       action: button("Revoke", () => revoke(key, () => {}).then(view.reload), {
         kind: "danger",

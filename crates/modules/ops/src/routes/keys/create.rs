@@ -86,9 +86,10 @@ pub(crate) async fn create_key(
         id: made.record.id,
         secret: made.secret,
     };
+    let orphaned = ops.people.orphaned_keys(&[made.record.id]).await?;
     let view = CreatedKey {
         key: key.to_string(),
-        record: made.record.into(),
+        record: KeyView::new(made.record, &orphaned),
     };
     Ok((StatusCode::CREATED, Json(view)))
 }

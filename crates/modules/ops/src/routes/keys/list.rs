@@ -49,7 +49,7 @@ pub(crate) async fn list_keys(
     records.truncate(limit as usize);
     let next_cursor = records.last().filter(|_| more).map(|record| record.id);
     Ok(Json(KeyPage {
-        items: records.into_iter().map(KeyView::from).collect(),
+        items: KeyView::list(&ops.people, records).await?,
         next_cursor,
     }))
 }

@@ -77,6 +77,6 @@ pub(crate) async fn revoke_key(
     if descendants.is_empty() {
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
-    let valid_descendants = descendants.into_iter().map(KeyView::from).collect();
+    let valid_descendants = KeyView::list(&ops.people, descendants).await?;
     Ok(Json(ValidDescendants { valid_descendants }).into_response())
 }

@@ -1,6 +1,8 @@
 use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::StoreError;
 use stanchion_web::keys::KeyRecord;
+use stanchion_web::people::People;
 use utoipa::ToSchema;
 
 /// API key without its secret.
@@ -32,11 +34,28 @@ pub(crate) struct KeyView {
     /// Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token. `null` for the command line.
     #[schema(example = "key:01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57")]
     created_by: Option<String>,
+    /// Whether the key stems from a person who was removed, got another role or password, or has their role from a group. It can then
+    /// manage neither people nor keys, but keeps its other rights until you revoke it.
+    #[schema(required = false)]
+    orphaned: bool,
 }
 
-impl From<KeyRecord> for KeyView {
-    fn from(record: KeyRecord) -> Self {
+impl KeyView {
+    pub(crate) async fn list(
+        people: &People,
+        records: Vec<KeyRecord>,
+    ) -> Result<Vec<Self>, StoreError> {
+        let ids: Vec<Uuid> = records.iter().map(|record| record.id).collect();
+        let orphaned = people.orphaned_keys(&ids).await?;
+        Ok(records
+            .into_iter()
+            .map(|record| Self::new(record, &orphaned))
+            .collect())
+    }
+
+    pub(super) fn new(record: KeyRecord, orphaned: &[Uuid]) -> Self {
         Self {
+            orphaned: orphaned.contains(&record.id),
             id: record.id,
             name: record.name,
             scopes: record.scopes,

@@ -189,7 +189,12 @@ exports.removal = async (user) => {
   await user.press("Remove");
   await user.confirm("Remove");
   await user.sees(/^Removed$/);
+  await user.sees("Orphaned API key", user.row("spare"));
   await user.audit();
+  await user.page.goto(`${user.base}/#/settings/keys`);
+  await user.sees(/^Orphaned$/, user.row("spare"));
+  await user.page.goBack();
+  await user.sees(/^Removed$/);
   await user.press("Revoke", user.row("spare"));
   await user.confirm("Revoke");
   await user.sees("Nothing to review");
