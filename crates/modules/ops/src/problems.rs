@@ -1,7 +1,7 @@
 //! Errors of mitigations and people as problems.
 
 use stanchion_guard::GuardError;
-use stanchion_web::auth::oidc::ProviderError;
+use stanchion_web::auth::oidc::{ProviderError, UnknownClaim};
 use stanchion_web::auth::{forbidden, invalid_credentials};
 use stanchion_web::people::PeopleError;
 use stanchion_web::{Problem, ProblemKind, problem_kinds, problem_sets};
@@ -74,11 +74,15 @@ pub(crate) fn people_problem(error: PeopleError) -> Problem {
         | PeopleError::InvalidFirstOwnerLink => Problem::new(ProblemKind::NOT_FOUND),
         PeopleError::LastOwner => Problem::new(OpsProblem::LAST_OWNER),
         PeopleError::MissingScope(scope) => forbidden(scope),
+        PeopleError::UnknownClaim(UnknownClaim::UserInfoFailed) => {
+            Problem::new(ProblemKind::UNAVAILABLE)
+        }
         PeopleError::LimitedCaller
         | PeopleError::TemporaryCaller
         | PeopleError::OrphanedKey
         | PeopleError::NoAccess
         | PeopleError::NotLinked
+        | PeopleError::UnknownClaim(_)
         | PeopleError::UnverifiedEmail
         | PeopleError::UnacceptableEmail
         | PeopleError::OtherEmail

@@ -107,7 +107,21 @@ struct Profile {
     email_verified: Option<Value>,
     /// Microsoft Entra's replacement for `email_verified`.
     xms_edov: Option<Value>,
-    groups: Option<OneOrMany>,
+    /// Any value, because most sign-ins do not depend on it.
+    groups: Option<Value>,
+}
+
+/// Reason why we cannot tell an account's address or groups. It refuses only a sign-in that depends on them.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub enum UnknownClaim {
+    /// The ID token lacks the claim, and the UserInfo endpoint has failed.
+    #[error(
+        "cannot read your details from the identity provider's UserInfo endpoint; try again, or see the server's log"
+    )]
+    UserInfoFailed,
+    /// The claim `groups` has another type than we know.
+    #[error("the identity provider's claim `groups` is not a list of names; ask its administrator")]
+    UnreadableGroups,
 }
 
 /// Reason why a sign-in at the provider has failed.
@@ -121,7 +135,7 @@ pub enum ProviderError {
     InvalidResponse,
     /// The provider has accepted the code, but its response is not for this sign-in or cannot be verified.
     #[error(
-        "the identity provider's ID token is invalid; it must be for this client alone and signed with RS256, ES256 or EdDSA, and the two clocks must agree"
+        "the identity provider's ID token is invalid; it must be for this client and signed with RS256, ES256 or EdDSA, and the two clocks must agree"
     )]
     InvalidToken,
     /// The ID token does not prove that the person has authenticated in time.
@@ -223,26 +237,53 @@ impl Provider {
             .verify_as::<IdToken>(&response.id_token)
             .await
             .map_err(|_| unavailable("its signing key is not available yet"))?
-            .filter(|token| token.is_only_for(&self.0.client_id) && token.nonce == proofs.nonce)
+            .filter(|token| token.was_issued_to(&self.0.client_id) && token.nonce == proofs.nonce)
             .ok_or(ProviderError::InvalidToken)?;
         let age = self.age(token.auth_time)?;
-        let profile = self
-            .complete(token.profile, endpoints, &response.access_token)
-            .await?;
-        let groups = profile.groups.as_ref().map_or(&[][..], OneOrMany::as_slice);
+        let mut profile = token.profile;
+        let userinfo = match self
+            .complete(&mut profile, endpoints, &response.access_token)
+            .await
+        {
+            Ok(()) => Ok(()),
+            Err(error @ ProviderError::InvalidToken) => return Err(error),
+            Err(error) => {
+                tracing::warn!(%error, "cannot read the identity provider's UserInfo endpoint");
+                Err(UnknownClaim::UserInfoFailed)
+            }
+        };
         Ok(Assertion {
-            group: self
-                .0
-                .groups
-                .iter()
-                .find(|group| groups.contains(&group.name))
-                .cloned(),
-            verified_email: profile.verified_email(),
+            group: self.group(&profile, userinfo),
+            verified_email: match profile.verification() {
+                Some(_) => Ok(profile.verified_email()),
+                None => userinfo.map(|()| None),
+            },
             name: profile.name,
             issuer: self.0.issuer.clone(),
             subject: profile.sub,
             age,
         })
+    }
+
+    /// Returns the first configured group of which the person is a member.
+    fn group(
+        &self,
+        profile: &Profile,
+        userinfo: Result<(), UnknownClaim>,
+    ) -> Result<Option<GroupRole>, UnknownClaim> {
+        if self.0.groups.is_empty() {
+            return Ok(None);
+        }
+        let Some(claim) = &profile.groups else {
+            return userinfo.map(|()| None);
+        };
+        let names = OneOrMany::deserialize(claim).map_err(|_| UnknownClaim::UnreadableGroups)?;
+        Ok(self
+            .0
+            .groups
+            .iter()
+            .find(|group| names.as_slice().contains(&group.name))
+            .cloned())
     }
 
     async fn endpoints(&self) -> Result<&Endpoints, ProviderError> {
@@ -341,14 +382,14 @@ impl Provider {
     /// Adds the claims that a provider may leave out of the ID token, and serve at its UserInfo endpoint instead (Core §5.4).
     async fn complete(
         &self,
-        mut profile: Profile,
+        profile: &mut Profile,
         endpoints: &Endpoints,
         access_token: &str,
-    ) -> Result<Profile, ProviderError> {
+    ) -> Result<(), ProviderError> {
         let is_complete = profile.verification().is_some()
             && (profile.groups.is_some() || self.0.groups.is_empty());
         let Some(url) = endpoints.userinfo.as_ref().filter(|_| !is_complete) else {
-            return Ok(profile);
+            return Ok(());
         };
         let userinfo: Profile =
             fetch(self.0.http.get(url.clone()).bearer_auth(access_token)).await?;
@@ -361,20 +402,19 @@ impl Provider {
             profile.email_verified = userinfo.email_verified;
             profile.xms_edov = userinfo.xms_edov;
         }
-        profile.name = profile.name.or(userinfo.name);
-        profile.groups = profile.groups.or(userinfo.groups);
-        Ok(profile)
+        profile.name = profile.name.take().or(userinfo.name);
+        profile.groups = profile.groups.take().or(userinfo.groups);
+        Ok(())
     }
 }
 
 impl IdToken {
-    /// Whether no other client has asked for the token or may use it (Core §3.1.3.7).
-    fn is_only_for(&self, client_id: &str) -> bool {
-        self.aud
-            .as_slice()
-            .iter()
-            .chain(&self.azp)
-            .all(|party| party == client_id)
+    /// Whether this client has asked for the token. One with several audiences must say so in `azp` (Core §3.1.3.7).
+    fn was_issued_to(&self, client_id: &str) -> bool {
+        match &self.azp {
+            Some(party) => party == client_id,
+            None => self.aud.as_slice().iter().all(|party| party == client_id),
+        }
     }
 }
 
@@ -384,10 +424,10 @@ impl Profile {
     }
 
     fn verified_email(&self) -> Option<String> {
-        // Amazon Cognito sends the boolean as a string.
+        // Amazon Cognito sends the boolean as "true", and Microsoft Entra can send it as "1".
         let is_verified = self
             .verification()
-            .is_some_and(|claim| *claim == true || *claim == "true");
+            .is_some_and(|claim| *claim == true || *claim == "true" || *claim == "1");
         self.email.clone().filter(|_| is_verified)
     }
 }

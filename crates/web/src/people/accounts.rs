@@ -11,7 +11,7 @@ use stanchion_store::Tx;
 use super::model::{self, Account, Browser, NewPerson, PeopleError, Person, Session};
 use super::{People, Proof, entry, normalize_email, rows};
 use crate::audit::{Action, Actor, Entry};
-use crate::auth::oidc::GroupRole;
+use crate::auth::oidc::{GroupRole, UnknownClaim};
 use crate::caller::{Caller, Identity};
 use crate::secret::Secret;
 
@@ -21,9 +21,9 @@ pub struct Assertion {
     pub(crate) issuer: String,
     pub(crate) subject: String,
     pub(crate) name: Option<String>,
-    pub(crate) verified_email: Option<String>,
+    pub(crate) verified_email: Result<Option<String>, UnknownClaim>,
     /// The first configured group of which they are a member.
-    pub(crate) group: Option<GroupRole>,
+    pub(crate) group: Result<Option<GroupRole>, UnknownClaim>,
     /// Time since the provider has asked for their credentials.
     pub(crate) age: Duration,
 }
@@ -46,12 +46,12 @@ impl Assertion {
     fn email(&self) -> Result<String, PeopleError> {
         let stated = self
             .verified_email
-            .as_deref()
+            .clone()?
             .ok_or(PeopleError::UnverifiedEmail)?;
         // The Kelvin sign lowercases to `k`, so an address that is different at the provider would become a colleague's here.
         let imitates_ascii =
             |c: char| !c.is_ascii() && c.to_lowercase().any(|lower| lower.is_ascii());
-        let email = normalize_email(stated);
+        let email = normalize_email(&stated);
         if stated.contains(imitates_ascii) || !model::is_email(&email) {
             return Err(PeopleError::UnacceptableEmail);
         }
@@ -83,7 +83,7 @@ impl People {
         person.account = Some(assertion.account());
         let mut ended = Vec::new();
         if person.group.is_some() {
-            let Some(group) = assertion.group else {
+            let Some(group) = assertion.group? else {
                 self.shut_out(tx, &person, browser).await?;
                 return Err(PeopleError::NoAccess);
             };
@@ -140,7 +140,7 @@ impl People {
             .await?
             .ok_or(PeopleError::InvalidLink)?;
         // An account that is about to be refused must not replace the member's own.
-        if person.group.is_some() && assertion.group.is_none() {
+        if person.group.is_some() && assertion.group.clone()?.is_none() {
             return Err(PeopleError::NoAccess);
         }
         link(tx, &mut person, assertion).await?;
@@ -150,7 +150,7 @@ impl People {
 
     /// Adds a group's member at their first sign-in.
     async fn add_member(&self, tx: &mut Tx, assertion: &Assertion) -> Result<Person, PeopleError> {
-        let group = assertion.group.as_ref().ok_or(PeopleError::NoAccess)?;
+        let group = assertion.group.clone()?.ok_or(PeopleError::NoAccess)?;
         let email = assertion.email()?;
         if rows::was_removed(tx, &assertion.account(), email.clone()).await? {
             return Err(PeopleError::NoAccess);
@@ -168,7 +168,7 @@ impl People {
         let mut person = rows::insert(tx, self.ids.next(), new, None)
             .await?
             .ok_or(PeopleError::NotLinked)?;
-        person.group = Some(group.name.clone());
+        person.group = Some(group.name);
         link(tx, &mut person, assertion).await?;
         Ok(person)
     }

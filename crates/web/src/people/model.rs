@@ -6,6 +6,7 @@ use stanchion_store::StoreError;
 use utoipa::ToSchema;
 
 use crate::audit::Actor;
+use crate::auth::oidc::UnknownClaim;
 use crate::role::Role;
 use crate::scope::Scope;
 use crate::secret::Secret;
@@ -183,6 +184,9 @@ pub enum PeopleError {
         "a person with your email address already exists; sign in as that person and link your company account, or ask an owner for a link"
     )]
     NotLinked,
+    /// The decision needs a claim that we could not read.
+    #[error(transparent)]
+    UnknownClaim(#[from] UnknownClaim),
     /// The provider does not vouch for the account's address.
     #[error("the identity provider has not verified your email address; ask its administrator")]
     UnverifiedEmail,

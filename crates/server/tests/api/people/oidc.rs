@@ -635,6 +635,8 @@ async fn a_forged_token_or_that_of_another_client_is_refused() {
         signed(json!({"iss": "https://evil.example"})),
         signed(json!({"aud": "wiki"})),
         signed(json!({"aud": ["stanchion", "wiki"]})),
+        signed(json!({"aud": ["stanchion", "wiki"], "azp": "wiki"})),
+        signed(json!({"aud": "wiki", "azp": "stanchion"})),
         signed(json!({"azp": "wiki"})),
         signed(json!({"exp": now() - 60})),
         signed(json!({"nonce": "of an earlier sign-in"})),
@@ -730,6 +732,79 @@ async fn missing_claims_come_only_from_the_same_accounts_userinfo() {
         .change(|responses| responses.userinfo = Value::Null);
     company.sign_in(&bare).refused(503, "unavailable").await;
     assert!(company.shop.is_signed_in(&member).await);
+}
+
+#[tokio::test]
+async fn the_tokens_of_entra_and_zitadel_are_accepted() {
+    let company = Company::on(DatabaseKind::Sqlite).await;
+    let at_entra = |verified: &str| {
+        merged(
+            account("max", &["editors"]),
+            &json!({"email_verified": null, "xms_edov": verified}),
+        )
+    };
+    assert_forbidden(company.sign_in(&at_entra("0")), "not verified").await;
+    company.sign_in(&at_entra("1")).created().await;
+    let at_zitadel = json!({"aud": ["project", "stanchion"], "azp": "stanchion"});
+    company
+        .sign_in(&merged(account("zoe", &["editors"]), &at_zitadel))
+        .created()
+        .await;
+}
+
+#[tokio::test]
+async fn unknown_groups_refuse_only_those_whose_access_depends_on_them() {
+    let company = Company::on(DatabaseKind::Sqlite).await;
+    let shop = &company.shop;
+    let member = company.browser(&account("max", &["admins"])).await;
+    for (name, claims, status, problem, why) in [
+        (
+            "ann",
+            json!({"groups": [{"name": "admins"}]}),
+            403,
+            "forbidden",
+            "not a list of names",
+        ),
+        // The UserInfo endpoint responds with `null`.
+        (
+            "bob",
+            json!({"groups": null}),
+            503,
+            "unavailable",
+            "UserInfo",
+        ),
+    ] {
+        let with_claims = |name| merged(account(name, &[]), &claims);
+        let link = shop.invite(&shop.key, name, "viewer").created().await;
+        company.accept(&link, &with_claims(name)).created().await;
+        let session = company.sign_in(&with_claims(name)).created().await;
+        assert_eq!(session["person"]["role"], "viewer");
+        for other in ["max", "stranger"] {
+            let refusal = company
+                .sign_in(&with_claims(other))
+                .refused(status, problem)
+                .await;
+            assert_contains(refusal["detail"].as_str().unwrap(), why);
+        }
+    }
+    assert!(shop.is_signed_in(&member).await);
+    let log = shop.get("/v1/audit-log?action=session.ended").await;
+    assert_eq!(log["items"], json!([]));
+}
+
+#[tokio::test]
+async fn an_unknown_address_refuses_only_a_new_link() {
+    let company = Company::on(DatabaseKind::Sqlite).await;
+    let shop = &company.shop;
+    let link = shop.invite(&shop.key, "ann", "owner").created().await;
+    // The UserInfo endpoint responds with `null`.
+    let unknown = merged(account("ann", &[]), &json!({"email_verified": null}));
+    company
+        .accept(&link, &unknown)
+        .refused(503, "unavailable")
+        .await;
+    company.accept(&link, &account("ann", &[])).created().await;
+    company.sign_in(&unknown).created().await;
 }
 
 #[tokio::test]
