@@ -49,9 +49,13 @@ pub(crate) fn to_problem(error: GuardError) -> Problem {
 
 pub(crate) fn provider_problem(error: &ProviderError) -> Problem {
     let problem = match error {
+        ProviderError::Unreachable(_) => {
+            let detail = "cannot use the identity provider: it is unreachable; the server's log has the cause";
+            return Problem::new(ProblemKind::UNAVAILABLE).detail(detail);
+        }
         ProviderError::Unavailable(_) => Problem::new(ProblemKind::UNAVAILABLE),
         ProviderError::InvalidResponse
-        | ProviderError::InvalidToken
+        | ProviderError::InvalidToken(_)
         | ProviderError::StaleAuthentication => Problem::new(ProblemKind::FORBIDDEN),
     };
     problem.detail(error.to_string())

@@ -1,3 +1,4 @@
+use std::error::Error;
 use std::path::PathBuf;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
@@ -303,7 +304,15 @@ async fn fetch(client: &reqwest::Client, url: reqwest::Url) -> Result<Vec<u8>, J
 }
 
 fn failed(error: reqwest::Error) -> JwksError {
-    JwksError::Read(error.without_url().to_string())
+    JwksError::Read(describe(error))
+}
+
+/// Describes a failed request by its causes, such as an untrusted certificate, and without its URL.
+pub(super) fn describe(error: reqwest::Error) -> String {
+    let error = error.without_url();
+    let causes = std::iter::successors(Some(&error as &dyn Error), |&error| error.source());
+    let causes: Vec<String> = causes.map(ToString::to_string).collect();
+    causes.join(": ")
 }
 
 /// Reads a response of up to [`MAX_DOCUMENT_BYTES`].

@@ -28,6 +28,7 @@ use crate::people::{Assertion, SESSION_LIFETIME};
 use crate::secret::Secret;
 use config::secure_url;
 
+pub use super::token::TokenFault;
 pub use config::{GroupRole, OidcConfig};
 
 /// The provider's name in metrics and log lines.
@@ -109,6 +110,9 @@ struct Profile {
     xms_edov: Option<Value>,
     /// Any value, because most sign-ins do not depend on it.
     groups: Option<Value>,
+    /// The claims that must be fetched elsewhere (Core §5.6.2). Microsoft Entra lists `groups` here if there are too many.
+    #[serde(default, rename = "_claim_names")]
+    distributed: Value,
 }
 
 /// Reason why we cannot tell an account's address or groups. It refuses only a sign-in that depends on them.
@@ -122,11 +126,19 @@ pub enum UnknownClaim {
     /// The claim `groups` has another type than we know.
     #[error("the identity provider's claim `groups` is not a list of names; ask its administrator")]
     UnreadableGroups,
+    /// The provider has left out the groups, because there are too many.
+    #[error(
+        "the identity provider has left out your groups because there are too many (groups overage); ask its administrator to send only those that are assigned to this application"
+    )]
+    GroupsOverage,
 }
 
 /// Reason why a sign-in at the provider has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ProviderError {
+    /// A request has got no response. The cause can name internal hosts, so it is only for the log.
+    #[error("cannot reach the identity provider: {0}")]
+    Unreachable(String),
     /// The provider is down, or does not accept this client.
     #[error("cannot use the identity provider: {0}")]
     Unavailable(String),
@@ -134,10 +146,8 @@ pub enum ProviderError {
     #[error("this sign-in has expired, was already used, or began in another window; start again")]
     InvalidResponse,
     /// The provider has accepted the code, but its response is not for this sign-in or cannot be verified.
-    #[error(
-        "the identity provider's ID token is invalid; it must be for this client and signed with RS256, ES256 or EdDSA, and the two clocks must agree"
-    )]
-    InvalidToken,
+    #[error("the identity provider's ID token is invalid: {0}")]
+    InvalidToken(TokenFault),
     /// The ID token does not prove that the person has authenticated in time.
     #[error(
         "the identity provider has not reported a recent authentication; start again, or see `oidc.require_auth_time` if it never does"
@@ -237,8 +247,13 @@ impl Provider {
             .verify_as::<IdToken>(&response.id_token)
             .await
             .map_err(|_| unavailable("its signing key is not available yet"))?
-            .filter(|token| token.was_issued_to(&self.0.client_id) && token.nonce == proofs.nonce)
-            .ok_or(ProviderError::InvalidToken)?;
+            .map_err(ProviderError::InvalidToken)?;
+        if !token.was_issued_to(&self.0.client_id) {
+            return Err(ProviderError::InvalidToken(TokenFault::AuthorizedParty));
+        }
+        if token.nonce != proofs.nonce {
+            return Err(ProviderError::InvalidToken(TokenFault::Nonce));
+        }
         let age = self.age(token.auth_time)?;
         let mut profile = token.profile;
         let userinfo = match self
@@ -246,7 +261,7 @@ impl Provider {
             .await
         {
             Ok(()) => Ok(()),
-            Err(error @ ProviderError::InvalidToken) => return Err(error),
+            Err(error @ ProviderError::InvalidToken(_)) => return Err(error),
             Err(error) => {
                 tracing::warn!(%error, "cannot read the identity provider's UserInfo endpoint");
                 Err(UnknownClaim::UserInfoFailed)
@@ -275,6 +290,9 @@ impl Provider {
             return Ok(None);
         }
         let Some(claim) = &profile.groups else {
+            if profile.distributed.get("groups").is_some() {
+                return Err(UnknownClaim::GroupsOverage);
+            }
             return userinfo.map(|()| None);
         };
         let names = OneOrMany::deserialize(claim).map_err(|_| UnknownClaim::UnreadableGroups)?;
@@ -394,7 +412,7 @@ impl Provider {
         let userinfo: Profile =
             fetch(self.0.http.get(url.clone()).bearer_auth(access_token)).await?;
         if userinfo.sub != profile.sub {
-            return Err(ProviderError::InvalidToken);
+            return Err(ProviderError::InvalidToken(TokenFault::OtherSubject));
         }
         // An address and its verification must come from the same source.
         if profile.verification().is_none() {
@@ -456,7 +474,7 @@ async fn fetch<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, Provid
         .header(ACCEPT, "application/json")
         .send()
         .await
-        .map_err(|error| unavailable(error.without_url()))?;
+        .map_err(|error| ProviderError::Unreachable(jwks::describe(error)))?;
     let status = response.status();
     let body = jwks::read_body(response)
         .await

@@ -16,6 +16,46 @@ const MAX_SUBJECT: usize = 255;
 /// Tolerated clock skew between the issuer and this server.
 const LEEWAY_SECONDS: f64 = 30.0;
 
+/// Reason why a token is invalid. It never quotes the token.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub enum TokenFault {
+    /// The format, the type or the algorithm is not supported.
+    #[error("it is not a JWT that is signed with RS256, ES256 or EdDSA")]
+    Format,
+    /// A claim is missing or malformed.
+    #[error(
+        "a required claim such as `sub`, `exp` or `nonce` is missing, or a claim has the wrong type"
+    )]
+    Claims,
+    /// `iss` is wrong.
+    #[error("`iss` is not the configured issuer")]
+    Issuer,
+    /// `aud` is wrong.
+    #[error("`aud` does not contain this client's id")]
+    Audience,
+    /// `exp` has passed.
+    #[error("it has expired; check both clocks")]
+    Expired,
+    /// `nbf` is in the future.
+    #[error("it is not valid yet; check both clocks")]
+    Early,
+    /// The key set lacks the token's key.
+    #[error("the issuer does not publish its signing key")]
+    UnknownKey,
+    /// The signature is wrong.
+    #[error("its signature is wrong")]
+    Signature,
+    /// Another client may have asked for an ID token.
+    #[error("`azp` names another client, or is missing although there are several audiences")]
+    AuthorizedParty,
+    /// An ID token belongs to another sign-in.
+    #[error("its `nonce` belongs to another sign-in")]
+    Nonce,
+    /// An ID token and the UserInfo response disagree.
+    #[error("the UserInfo endpoint describes another account")]
+    OtherSubject,
+}
+
 /// Verifies JSON Web Tokens (RFC 7519): signature, issuer, audience and time.
 #[derive(Clone, Debug)]
 pub(crate) struct Tokens {
@@ -134,48 +174,60 @@ impl Tokens {
     /// [`KeyPending`] if the key of the token may not be loaded yet.
     pub(crate) async fn verify(&self, token: &str) -> Result<Option<Subject>, KeyPending> {
         let token = self.check(token).await?;
-        Ok(token.map(|Parts { claims, .. }| Subject {
+        Ok(token.ok().map(|Parts { claims, .. }| Subject {
             scopes: claims.scopes(),
             queues: claims.queues(),
             name: claims.sub.into(),
         }))
     }
 
-    /// Like [`Tokens::verify`], but returns other claims. A token that lacks them is invalid.
+    /// Like [`Tokens::verify`], but returns other claims, or the token's fault. A token that lacks them is invalid.
     pub(super) async fn verify_as<T: DeserializeOwned>(
         &self,
         token: &str,
-    ) -> Result<Option<T>, KeyPending> {
+    ) -> Result<Result<T, TokenFault>, KeyPending> {
         let token = self.check(token).await?;
-        Ok(token.and_then(|token| parse(token.payload)))
+        Ok(token.and_then(|token| parse(token.payload).ok_or(TokenFault::Claims)))
     }
 
     /// Returns the parts of a token if it is valid.
-    async fn check<'a>(&self, token: &'a str) -> Result<Option<Parts<'a>>, KeyPending> {
+    async fn check<'a>(&self, token: &'a str) -> Result<Result<Parts<'a>, TokenFault>, KeyPending> {
         // An unacceptable token does not need a key.
-        let Some(token) = Parts::parse(token).filter(|token| self.accepts(&token.claims)) else {
-            return Ok(None);
+        let token = match Parts::parse(token).and_then(|token| self.accept(token)) {
+            Ok(token) => token,
+            Err(fault) => return Ok(Err(fault)),
         };
         let kid = token.header.kid.as_deref();
         let algorithm = token.header.alg;
         let issued = token.claims.issued(self.clock.now());
-        let key = self.jwks.find(kid, algorithm, issued).await?;
-        let is_signed = key.is_some_and(|key| key.verifies(token.message, &token.signature));
-        Ok(is_signed.then_some(token))
+        Ok(match self.jwks.find(kid, algorithm, issued).await? {
+            Some(key) if key.verifies(token.message, &token.signature) => Ok(token),
+            Some(_) => Err(TokenFault::Signature),
+            None => Err(TokenFault::UnknownKey),
+        })
     }
 
-    fn accepts(&self, claims: &Claims) -> bool {
-        let is_for_us = claims.iss == self.issuer && claims.aud.as_slice().contains(&self.audience);
+    /// Checks a token's claims.
+    fn accept<'a>(&self, token: Parts<'a>) -> Result<Parts<'a>, TokenFault> {
+        let claims = &token.claims;
+        if claims.iss != self.issuer {
+            return Err(TokenFault::Issuer);
+        }
+        if !claims.aud.as_slice().contains(&self.audience) {
+            return Err(TokenFault::Audience);
+        }
         // The subject is stored and shown. PostgreSQL rejects NUL, and other control characters could forge lines in a terminal.
-        let has_subject =
-            (1..=MAX_SUBJECT).contains(&claims.sub.len()) && !claims.sub.contains(char::is_control);
-        is_for_us && has_subject && self.is_current(claims)
-    }
-
-    fn is_current(&self, claims: &Claims) -> bool {
+        if !(1..=MAX_SUBJECT).contains(&claims.sub.len()) || claims.sub.contains(char::is_control) {
+            return Err(TokenFault::Claims);
+        }
         let now = (self.clock.now().as_millis() / 1000) as f64;
-        let has_begun = claims.nbf.is_none_or(|nbf| nbf <= now + LEEWAY_SECONDS);
-        claims.exp > now - LEEWAY_SECONDS && has_begun
+        if claims.exp <= now - LEEWAY_SECONDS {
+            return Err(TokenFault::Expired);
+        }
+        if claims.nbf.is_some_and(|nbf| nbf > now + LEEWAY_SECONDS) {
+            return Err(TokenFault::Early);
+        }
+        Ok(token)
     }
 }
 
@@ -190,17 +242,17 @@ struct Parts<'a> {
 }
 
 impl<'a> Parts<'a> {
-    fn parse(token: &'a str) -> Option<Self> {
-        let (message, signature) = token.rsplit_once('.')?;
-        let (header, payload) = message.split_once('.')?;
-        let header: Header = parse(header)?;
-        header.is_supported().then_some(())?;
-        Some(Self {
-            header,
-            claims: parse(payload)?,
+    fn parse(token: &'a str) -> Result<Self, TokenFault> {
+        let (message, signature) = token.rsplit_once('.').ok_or(TokenFault::Format)?;
+        let (header, payload) = message.split_once('.').ok_or(TokenFault::Format)?;
+        Ok(Self {
+            header: parse(header)
+                .filter(Header::is_supported)
+                .ok_or(TokenFault::Format)?,
+            claims: parse(payload).ok_or(TokenFault::Claims)?,
             payload,
             message: message.as_bytes(),
-            signature: decode(signature)?,
+            signature: decode(signature).ok_or(TokenFault::Format)?,
         })
     }
 }

@@ -82,6 +82,7 @@ pub(crate) async fn start_oidc_sign_in(
         .provider()?
         .authorization_url(&secret, input.0.reauthenticate)
         .await
+        .inspect_err(|error| tracing::info!(%error, "sign-in failed"))
         .map_err(|error| provider_problem(&error))?;
     let cookie = SecretCookie::OIDC.set(&headers, &secret);
     Ok(([(SET_COOKIE, cookie)], Json(OidcStart { url: url.into() })).into_response())

@@ -9,9 +9,11 @@ use serde_json::{Value, json};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::query::Query;
 use stanchion_testkit::{
-    DatabaseKind, Fetch as _, Fixture, Pending as _, assert_contains, id_of, on_both_databases,
+    Certificate, DatabaseKind, Fetch as _, Fixture, Pending as _, TempDir, assert_contains,
+    assert_lacks, id_of, on_both_databases,
 };
-use stanchion_web::auth::Scope;
+use stanchion_web::Secret;
+use stanchion_web::auth::{Scope, oidc};
 use stanchion_web::people::{People, SignInMethods};
 
 use super::shop::{Browser, PASSWORD, person};
@@ -629,21 +631,29 @@ async fn a_forged_token_or_that_of_another_client_is_refused() {
     };
     let unsigned = [json!({"alg": "none"}), claims.clone()]
         .map(|part| base64_url(part.to_string().as_bytes()));
-    for token in [
-        Signer::ec("provider").sign(&claims),
-        format!("{}.", unsigned.join(".")),
-        signed(json!({"iss": "https://evil.example"})),
-        signed(json!({"aud": "wiki"})),
-        signed(json!({"aud": ["stanchion", "wiki"]})),
-        signed(json!({"aud": ["stanchion", "wiki"], "azp": "wiki"})),
-        signed(json!({"aud": "wiki", "azp": "stanchion"})),
-        signed(json!({"azp": "wiki"})),
-        signed(json!({"exp": now() - 60})),
-        signed(json!({"nonce": "of an earlier sign-in"})),
-        signed(json!({"nonce": null})),
+    for (token, why) in [
+        (Signer::ec("provider").sign(&claims), "signature is wrong"),
+        (Signer::ec("other").sign(&claims), "does not publish"),
+        (format!("{}.", unsigned.join(".")), "RS256"),
+        (signed(json!({"iss": "https://evil.example"})), "`iss`"),
+        (signed(json!({"aud": "wiki"})), "`aud`"),
+        (signed(json!({"aud": ["stanchion", "wiki"]})), "`azp`"),
+        (
+            signed(json!({"aud": ["stanchion", "wiki"], "azp": "wiki"})),
+            "`azp`",
+        ),
+        (signed(json!({"aud": "wiki", "azp": "stanchion"})), "`aud`"),
+        (signed(json!({"azp": "wiki"})), "`azp`"),
+        (signed(json!({"exp": now() - 60})), "has expired"),
+        (signed(json!({"nbf": now() + 3_600})), "not valid yet"),
+        (
+            signed(json!({"nonce": "of an earlier sign-in"})),
+            "another sign-in",
+        ),
+        (signed(json!({"nonce": null})), "is missing"),
     ] {
         let body = company.grant(&flow, token);
-        assert_forbidden(flow.finish(&company.shop, &body), "ID token is invalid").await;
+        assert_forbidden(flow.finish(&company.shop, &body), why).await;
     }
     let body = company.grant(&flow, signed(json!({})));
     flow.finish(&company.shop, &body).created().await;
@@ -765,6 +775,13 @@ async fn unknown_groups_refuse_only_those_whose_access_depends_on_them() {
             "forbidden",
             "not a list of names",
         ),
+        (
+            "cat",
+            json!({"groups": null, "_claim_names": {"groups": "src1"}}),
+            403,
+            "forbidden",
+            "groups overage",
+        ),
         // The UserInfo endpoint responds with `null`.
         (
             "bob",
@@ -790,6 +807,55 @@ async fn unknown_groups_refuse_only_those_whose_access_depends_on_them() {
     assert!(shop.is_signed_in(&member).await);
     let log = shop.get("/v1/audit-log?action=session.ended").await;
     assert_eq!(log["items"], json!([]));
+}
+
+#[tokio::test]
+async fn too_many_groups_do_not_count_as_leaving_one() {
+    let company = Company::on(DatabaseKind::Sqlite).await;
+    let member = company.browser(&account("max", &["admins"])).await;
+    // Entra's UserInfo endpoint works, but never has groups.
+    company
+        .provider
+        .change(|responses| responses.userinfo = json!({"sub": "id-of-max"}));
+    let overage = json!({"groups": null, "_claim_names": {"groups": "src1"}});
+    assert_forbidden(
+        company.sign_in(&merged(account("max", &[]), &overage)),
+        "groups overage",
+    )
+    .await;
+    assert!(company.shop.is_signed_in(&member).await);
+}
+
+#[tokio::test]
+async fn an_untrusted_certificate_is_named_to_the_operator_but_not_to_strangers() {
+    let directory = TempDir::new().unwrap();
+    let certificate = Certificate::for_loopback();
+    let [chain, key] = ["chain.pem", "key.pem"].map(|name| directory.path().join(name));
+    std::fs::write(&chain, &certificate.certificate).unwrap();
+    std::fs::write(&key, &certificate.key).unwrap();
+    let untrusted = World::with_http(|http| {
+        http.tls_certificate = Some(chain);
+        http.tls_key = Some(key);
+    })
+    .await;
+    let mut provider = Provider::start().await;
+    provider.issuer = format!("https://{}", untrusted.address);
+    let shop = server(&untrusted, &provider, true, "").await;
+    let problem = Flow::request(&shop)
+        .fetch()
+        .refused(503, "unavailable")
+        .await;
+    assert_lacks(&problem.to_string(), "certificate");
+
+    let config = json!({"issuer": provider.issuer, "client_id": "stanchion", "client_secret": "a secret of more than thirty-two characters",
+        "redirect_uri": "https://admin.shop.example/"});
+    let client = oidc::Provider::new(&serde_json::from_value(config).unwrap(), Clock::system());
+    let client = client.unwrap().unwrap();
+    let logged = client
+        .authorization_url(&Secret([0; 32]), false)
+        .await
+        .unwrap_err();
+    assert_contains(&logged.to_string(), "invalid peer certificate");
 }
 
 #[tokio::test]
