@@ -141,7 +141,7 @@ async fn a_replacing_import_restores_an_export() {
         &succeed(prices.input(changed.as_bytes())).await,
         &format!(
             "{count} variants: 0 created, {count} updated, 0 unchanged, 0 failed\n\
-         warning   A price has changed more than tenfold."
+         warning   A price has changed fivefold or more."
         ),
     );
     let restore = stanchion(directory.path()).args(["import", "--replace", "-"]);

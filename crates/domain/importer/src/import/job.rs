@@ -259,13 +259,12 @@ impl Job<'_> {
             }
         }
         if let Some(write) = write {
-            let factor = surprises::IMPORT_PRICE_FACTOR;
             let found = surprises::find(
                 current,
                 write,
                 &plan.rows,
                 &self.run.markets,
-                factor,
+                surprises::is_import_jump,
                 context.now,
             );
             plan.warnings.extend(found);

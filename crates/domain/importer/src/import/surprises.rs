@@ -9,10 +9,21 @@ use unicode_normalization::UnicodeNormalization as _;
 use crate::plan::Row;
 use crate::shop_file::{Warning, has_ended};
 
-/// Factor by which an import can change a price without a warning. Its typical mistake is a wrong decimal mark.
-pub(super) const IMPORT_PRICE_FACTOR: i64 = 10;
-/// The same for a bulk change, whose typical mistake is "set to 10" instead of "lower by 10".
+/// Factor from which an import warns of a new price. Its typical mistake is a wrong decimal mark, perhaps in a price that has also changed.
+const IMPORT_PRICE_FACTOR: i64 = 5;
+/// Factor by which a bulk change can change a price without a warning. Its typical mistake is "set to 10" instead of "lower by 10".
 const BULK_PRICE_FACTOR: i64 = 2;
+
+/// Says whether the lower and the higher of two prices are surprisingly far apart.
+type IsJump = fn(i64, i64) -> bool;
+
+pub(super) fn is_import_jump(low: i64, high: i64) -> bool {
+    high >= low.saturating_mul(IMPORT_PRICE_FACTOR)
+}
+
+fn is_bulk_jump(low: i64, high: i64) -> bool {
+    high > low.saturating_mul(BULK_PRICE_FACTOR)
+}
 
 /// A variant's prices in the shop or in one market, with the status of its product.
 #[derive(Clone, Copy)]
@@ -113,7 +124,7 @@ pub fn surprising_prices(
     now: Timestamp,
 ) -> Vec<Warning> {
     let mut warnings = Vec::new();
-    for (line, kind, example) in find(Some(current), write, &[], markets, BULK_PRICE_FACTOR, now) {
+    for (line, kind, example) in find(Some(current), write, &[], markets, is_bulk_jump, now) {
         let message = match kind {
             "price_jump" => "A price would more than double, or fall by more than half.",
             "zero_price" => "A published product would be free.",
@@ -178,7 +189,7 @@ pub(super) fn find(
     write: &Write,
     rows: &[Row],
     markets: &Markets,
-    max_price_factor: i64,
+    is_jump: IsJump,
     now: Timestamp,
 ) -> Vec<(u64, &'static str, String)> {
     let first_line = rows.first().map_or(0, |row| row.line);
@@ -230,7 +241,7 @@ pub(super) fn find(
             let old = before.and_then(|before| list.offer(before, old_status));
             let label = list.label(&fields.sku);
             let findings = match list.offer(fields, status) {
-                Some(new) => compare(old, new, &label, list.currency(), max_price_factor, now),
+                Some(new) => compare(old, new, &label, list.currency(), is_jump, now),
                 None if old.is_some_and(|old| old.enabled) => vec![("removed_price", label)],
                 None => Vec::new(),
             };
@@ -280,7 +291,7 @@ fn compare(
     new: Offer,
     label: &str,
     code: &str,
-    max_price_factor: i64,
+    is_jump: IsJump,
     now: Timestamp,
 ) -> Vec<(&'static str, String)> {
     let mut found = Vec::new();
@@ -308,15 +319,18 @@ fn compare(
         (false, true) => found.push(("new_status", format!("{label}: disabled to enabled"))),
         _ => {}
     }
-    let changes = [
+    let mut changes = vec![
         [lowest(old), lowest(new)],
         [old.regular_price, new.regular_price],
     ];
-    let is_jump = |&[before, after]: &[i64; 2]| {
-        let limit = before.min(after).saturating_mul(max_price_factor);
-        before.max(after) > limit && before > 0 && !is_free(new, after)
+    // A sale price that slips upward is hidden by the regular price, which shoppers then pay.
+    if let Some((before, after)) = old.sale.filter(is_open).zip(new.sale.filter(is_open)) {
+        changes.push([before.price, after.price]);
+    }
+    let is_surprising = |&[before, after]: &[i64; 2]| {
+        is_jump(before.min(after), before.max(after)) && before > 0 && !is_free(new, after)
     };
-    if let Some(amounts) = changes.into_iter().find(is_jump) {
+    if let Some(amounts) = changes.into_iter().find(is_surprising) {
         let [before, after] = amounts.map(|amount| currency::decimal(amount, code));
         found.push(("price_jump", format!("{label}: {before} to {after}")));
     }
