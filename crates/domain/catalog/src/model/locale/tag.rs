@@ -32,8 +32,13 @@ impl LanguageTag {
     }
 
     /// Iterates over the tag and its shorter forms, as in the lookup of RFC 4647: `zh-Hant-TW`, `zh-Hant` and `zh`.
+    ///
+    /// Browsers in Taiwan and Hong Kong name no script, but read the traditional one, so `zh-Hant` follows `zh-TW` and `zh-HK` too.
     pub fn with_parents(&self) -> impl Iterator<Item = &str> {
-        std::iter::successors(Some(self.as_str()), |tag| Some(tag.rsplit_once('-')?.0))
+        std::iter::successors(Some(self.as_str()), |tag| match *tag {
+            "zh-TW" | "zh-HK" => Some("zh-Hant"),
+            _ => Some(tag.rsplit_once('-')?.0),
+        })
     }
 }
 
@@ -114,6 +119,21 @@ mod tests {
         ] {
             let tag: LanguageTag = usual.to_uppercase().parse().unwrap();
             assert_eq!(tag.as_str(), usual);
+        }
+    }
+
+    #[test]
+    fn taiwan_and_hong_kong_fall_back_to_the_traditional_script() {
+        for expected in [
+            "zh-TW zh-Hant zh",
+            "zh-HK zh-Hant zh",
+            "zh-CN zh",
+            "zh-Hans-HK zh-Hans zh",
+            "en-HK en",
+        ] {
+            let expected: Vec<_> = expected.split(' ').collect();
+            let tag: LanguageTag = expected[0].parse().unwrap();
+            assert_eq!(tag.with_parents().collect::<Vec<_>>(), expected);
         }
     }
 
