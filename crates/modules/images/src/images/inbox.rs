@@ -52,12 +52,19 @@ impl Images {
             let reason = "this worker has no `media.inbox`: set it";
             return Err(Failure::Error(reason.into()));
         };
+        self.check_store().await?;
         let product = variant.product_id;
         let before = self.catalog.stored_images(product).await?;
         let bytes = match inbox.read(key).await {
             Err(ObjectsError::NotFound) => {
                 let reason = format!("`media.inbox` has no file {key:?}");
                 return Err(Failure::permanent(reason));
+            }
+            // If the inbox responds, it is this file's fault and no outage. Its name may be too long, for example.
+            Err(ObjectsError::Unavailable(why)) => {
+                inbox.probe().await?;
+                let reason = format!("cannot read {key:?} from `media.inbox`: {why}");
+                return Err(Failure::Error(reason.into()));
             }
             bytes => bytes?.map_err(ShopError::from).boxed(),
         };

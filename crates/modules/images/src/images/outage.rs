@@ -8,6 +8,20 @@ use stanchion_shop::ShopError;
 use stanchion_store::StoreError;
 use stanchion_store::objects::ObjectsError;
 
+use super::Images;
+
+impl Images {
+    /// Checks that the store responds, and is not a stranger such as the empty mount point of a volume that is gone.
+    pub(super) async fn check_store(&self) -> Result<(), ObjectsError> {
+        self.objects.ping().await?;
+        match self.objects.claim().await {
+            Err(error @ ObjectsError::OtherStore) => Err(error),
+            // Only deletions need the ownership.
+            _ => Ok(()),
+        }
+    }
+}
+
 /// Turns an error that an outage has caused into [`Failure::Outage`], so that it uses none of the job's attempts.
 pub(super) fn detect(failure: Failure) -> Failure {
     match failure {
@@ -27,7 +41,10 @@ fn is_outage(error: &(dyn Error + 'static)) -> bool {
     }
     if let Some(error) = error.downcast_ref::<ObjectsError>() {
         return match error {
-            ObjectsError::Unavailable(_) | ObjectsError::NoStore(_) | ObjectsError::Full(_) => true,
+            ObjectsError::Unavailable(_)
+            | ObjectsError::NoStore(_)
+            | ObjectsError::OtherStore
+            | ObjectsError::Full(_) => true,
             ObjectsError::Store(error) => error.is_transient(),
             _ => false,
         };

@@ -132,6 +132,8 @@ impl Images {
         slot: Slot,
         context: &Context,
     ) -> Result<Rendered, Failure> {
+        // Otherwise, each retry during an outage would download the file again.
+        self.check_store().await?;
         let file = wait_for_host(context, self.download(product, url)).await;
         drop(slot);
         let upload = match file {

@@ -8,7 +8,10 @@ use crate::deployment::Deployment;
 use crate::server::photo;
 use crate::site::Site;
 
-on_both_databases! { an_outage_of_the_store_uses_no_attempts }
+on_both_databases! {
+    an_outage_of_the_store_uses_no_attempts
+    an_unreadable_file_of_the_inbox_is_no_outage
+}
 
 const CONFIG: &str = "media.inbox = 'file:inbox'
 media.store = 'file:media'
@@ -38,6 +41,15 @@ async fn an_outage_of_the_store_uses_no_attempts(site: Site) {
         assert_contains(&job["attempts"][0]["message"].to_string(), "`media.store`");
     }
 
+    // A volume that is gone can leave an empty directory, and so can a worker that has tried to start.
+    std::fs::create_dir(path("media")).expect("a directory");
+    for id in jobs {
+        let has_seen_it = |job: &Value| job["attempts"].to_string().contains("none of the newest");
+        let has_run = |job: &Value| has_seen_it(job) || job["state"] == "dead";
+        let job = shop.until(&format!("/v1/jobs/{id}"), has_run).await;
+        assert!(has_seen_it(&job) && job["failures"] == 0, "{job}");
+    }
+
     let metrics = shop.server.text("/metrics").await;
     assert_lacks(&metrics, r#"outcome="rendered"} 1"#);
 
@@ -47,4 +59,19 @@ async fn an_outage_of_the_store_uses_no_attempts(site: Site) {
     }
     let is_ready = |product: &Value| (0..2).all(|n| product["images"][n]["state"] == "ready");
     shop.until(&product, is_ready).await;
+}
+
+async fn an_unreadable_file_of_the_inbox_is_no_outage(site: Site) {
+    let shop = Deployment::start(site, CONFIG).await;
+    shop.product("A").await;
+    shop.site.write("inbox/lamp.jpg", photo(1));
+    let args = json!({"sku": "A", "key": "lamp.jpg/below-a-file.jpg"});
+    let policy = json!({"max_attempts": 1});
+    let import = json!({"kind": "image.import", "queue": "images", "args": args, "policy": policy});
+    let import = shop.post("/v1/jobs", import).await;
+    let path = format!("/v1/jobs/{}", id_of(&import));
+    let job = shop
+        .until(&path, |job| job["attempts"][0].is_object())
+        .await;
+    assert_eq!(job["state"], "dead", "{job}");
 }
