@@ -131,7 +131,7 @@ impl Recipe {
             .iter()
             .all(|quality| (1..=100).contains(quality));
         let reason = if !widths {
-            "`widths` must have 1 to 8 entries of 1 to 4096 pixels"
+            "`widths` must have 1 to 8 entries, and none of 0 or over 4096 pixels"
         } else if !qualities {
             "`jpeg_quality` and `webp_quality` must be 1 to 100"
         } else if !(100..=400).contains(&self.headroom_percent) {
