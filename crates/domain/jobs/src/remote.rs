@@ -305,9 +305,9 @@ impl RemoteWorkers {
         if request.kinds.is_empty() {
             self.unpark_all_kinds(&request.queue).await?;
         }
-        let mut found = self.claim_now(request, &request.kinds).await;
+        let mut found = self.claim_now(request, &request.kinds).await?;
         loop {
-            let next = match found? {
+            let next = match found {
                 Found::Jobs(jobs) => return Ok(jobs),
                 Found::Nothing(next) => next,
             };
@@ -330,9 +330,9 @@ impl RemoteWorkers {
                 () = line.wait(), if is_in_line => {}
                 () = tokio::time::sleep(inner.config.poll.min(SUSPECT_POLL)), if !is_in_line => {}
             }
-            // Parked jobs return only once for each request.
-            found = self.claim_now(request, &[]).await;
-            let is_queue_drained = matches!(found, Ok(Found::Nothing(NextTry::Shared { .. })));
+            // Parked jobs return only once for each request. After an error, the next one in line waits for its poll.
+            found = self.claim_now(request, &[]).await?;
+            let is_queue_drained = matches!(found, Found::Nothing(NextTry::Shared { .. }));
             if is_in_line && !is_queue_drained {
                 line.wake_within(Duration::ZERO);
             }

@@ -124,14 +124,13 @@ impl Recipe {
     /// # Errors
     /// [`MediaError::InvalidRecipe`] with the invalid field and its range.
     pub fn check(&self) -> Result<(), MediaError> {
-        let widths = !self.widths.is_empty()
-            && self.widths.len() <= 8
-            && self.widths.iter().all(|width| (1..=4096).contains(width));
         let qualities = [self.jpeg_quality, self.webp_quality]
             .iter()
             .all(|quality| (1..=100).contains(quality));
-        let reason = if !widths {
-            "`widths` must have 1 to 8 entries, and none of 0 or over 4096 pixels"
+        let reason = if !(1..=8).contains(&self.widths.len()) {
+            "`widths` must have 1 to 8 entries"
+        } else if !self.widths.iter().all(|width| (1..=4096).contains(width)) {
+            "each of the `widths` must be 1 to 4096 pixels"
         } else if !qualities {
             "`jpeg_quality` and `webp_quality` must be 1 to 100"
         } else if !(100..=400).contains(&self.headroom_percent) {

@@ -52,7 +52,6 @@ impl Images {
             let reason = "this worker has no `media.inbox`: set it";
             return Err(Failure::Error(reason.into()));
         };
-        self.check_store().await?;
         let product = variant.product_id;
         let before = self.catalog.stored_images(product).await?;
         let bytes = match inbox.read(key).await {
@@ -76,9 +75,11 @@ impl Images {
         // Sync tools upload unchanged files again, and variants share their photos. Neither is rendered twice.
         let source = source_of(&format!("inbox:{}", upload.hash));
         let _lock = self.downloads.sources.lock(&source).await;
-        let rendered = match self.find_rendered(&source).await? {
-            Some(rendered) => rendered,
-            None => self.store_rendered(&upload, source).await?,
+        let rendered = if let Some(rendered) = self.find_rendered(&source).await? {
+            rendered
+        } else {
+            self.check_store().await?;
+            self.store_rendered(&upload, source).await?
         };
         let file = File {
             key,

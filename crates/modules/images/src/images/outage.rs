@@ -11,11 +11,12 @@ use stanchion_store::objects::ObjectsError;
 use super::Images;
 
 impl Images {
-    /// Checks that the store responds, and is not a stranger such as the empty mount point of a volume that is gone.
+    /// Checks that the store responds, and is not the wrong store, such as the empty mount point of a volume that is gone.
     pub(super) async fn check_store(&self) -> Result<(), ObjectsError> {
         self.objects.ping().await?;
         match self.objects.claim().await {
-            Err(error @ ObjectsError::OtherStore) => Err(error),
+            // Without the database, an empty directory cannot be told from the right store.
+            Err(error @ (ObjectsError::OtherStore | ObjectsError::Store(_))) => Err(error),
             // Only deletions need the ownership.
             _ => Ok(()),
         }

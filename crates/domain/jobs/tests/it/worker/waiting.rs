@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Claimed, Concurrency, JobId, RunAt, WorkerConfig};
+use stanchion_jobs::{Claimed, Concurrency, JobId, JobsError, RunAt, WorkerConfig};
 use stanchion_kernel::Clock;
 use stanchion_testkit::{eventually, on_both_databases, within};
 use tokio::task::JoinSet;
@@ -25,6 +25,7 @@ on_both_databases! {
     waiting_requests_share_one_poll
     one_hint_is_enough_for_many_jobs
     a_worker_without_room_leaves_a_new_job_to_the_others
+    a_failed_claim_does_not_fail_the_other_waiting_requests
 }
 
 const NEVER: Duration = Duration::from_hours(1);
@@ -33,7 +34,7 @@ const NEVER: Duration = Duration::from_hours(1);
 struct Waiting {
     job_store: Arc<Faulty>,
     remote: RemoteWorkers,
-    requests: JoinSet<Vec<Claimed>>,
+    requests: JoinSet<Result<Vec<Claimed>, JobsError>>,
 }
 
 impl Waiting {
@@ -66,7 +67,7 @@ impl Waiting {
             };
             let remote = self.remote.clone();
             self.requests
-                .spawn(async move { remote.claim(request).await.unwrap() });
+                .spawn(async move { remote.claim(request).await });
         }
         let have_claimed = || async { self.claims() >= expected };
         eventually("the requests wait", LONG, have_claimed).await;
@@ -74,7 +75,7 @@ impl Waiting {
 
     async fn next_job(&mut self) -> JobId {
         let next = within("a request gets a job", LONG, self.requests.join_next()).await;
-        next.unwrap().unwrap()[0].fence.job
+        next.unwrap().unwrap().unwrap()[0].fence.job
     }
 }
 
@@ -169,4 +170,24 @@ async fn a_worker_without_room_leaves_a_new_job_to_the_others(
     waiting.add("main", FULL..FULL + 1).await;
     let id = enqueue(&subject, "new").await;
     assert_eq!(waiting.next_job().await, id);
+}
+
+async fn a_failed_claim_does_not_fail_the_other_waiting_requests(
+    TestQueue { subject, .. }: TestQueue,
+) {
+    const REQUESTS: usize = 10;
+    let mut waiting = Waiting::new(&subject, NEVER);
+    waiting.add("main", 0..REQUESTS).await;
+    let failures = &waiting.job_store.faults.claims;
+    failures.store(u32::MAX, Ordering::SeqCst);
+    enqueue(&subject, "wakes the first").await;
+    let failed = within("a request fails", LONG, waiting.requests.join_next()).await;
+    assert!(failed.unwrap().unwrap().is_err());
+
+    // This leaves time for a chain of wake-ups. PostgreSQL delivers the hint a second time.
+    for _ in 0..2 * REQUESTS {
+        enqueue_with(&subject, "other", |job| job.queue = queue("other")).await;
+    }
+    let failed_claims = u32::MAX - failures.load(Ordering::SeqCst);
+    assert!(failed_claims <= 2, "{failed_claims} claims have failed");
 }
