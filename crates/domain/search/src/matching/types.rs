@@ -14,10 +14,6 @@ use crate::snapshot::{Docs, Snapshot};
 const NAMES_PER_HEAD: usize = 4;
 /// Number of matches with a type as their head that is enough to set the other matches aside, however many those are.
 const ENOUGH_HEADS: usize = 3;
-/// Number of names with a word as their head from which its marketing tags are ignored without further evidence.
-const MANY_HEADS: usize = 5;
-/// With fewer heads, a word that ends a tag of more products than this for each head is taken for a property, such as `waterproof`.
-const MAX_TAGGED_PER_HEAD: usize = 10;
 
 /// Finds the documents that have a word as their head, if it names a type.
 fn heads_of_type(index: &Snapshot, word: &Word) -> Result<Option<Docs>, SearchError> {
@@ -69,20 +65,16 @@ impl Matches {
         let confirmed =
             &word.find_label_heads(index, FIELDS.trusted_labels)? & word.up_to(Tier::Name);
         let of_type = &confirmed | &self.heads;
-        let products = index.count_products(&of_type);
-        if products < 2 || self.may_mean_other_products(index, at, &of_type)? {
+        if index.count_products(&of_type) < 2
+            || self.may_mean_other_products(index, at, &of_type)?
+        {
             return Ok(());
         }
-        let heads = index.count_products(&word.find_heads(index)?);
-        if heads < MANY_HEADS {
-            tagged.intersect_with(&word.find_label_heads(index, FIELDS.head)?);
-            let tagged = index.count_products(&tagged);
-            let is_property = confirmed.is_clear() && tagged > MAX_TAGGED_PER_HEAD * products;
-            // A category also confirms the theme of a "Christmas Mug". Such a word ends tags, but hardly any name.
-            let is_theme = heads < 2 && tagged > 0;
-            if is_property || is_theme {
-                return Ok(());
-            }
+        // A category also confirms the theme of a "Christmas Mug". Such a word ends tags, but hardly any name.
+        if index.count_products(&word.find_heads(index)?) < 2
+            && !tagged.is_disjoint(&word.find_label_heads(index, FIELDS.head)?)
+        {
+            return Ok(());
         }
 
         if self.plan.type_word.is_none() {

@@ -64,6 +64,12 @@ const GERMAN_MODIFIERS: &[&str] = &[
     "beige", "blau", "braun", "gelb", "gold", "grau", "grun", "rosa", "rot", "schwarz", "silber", "weiss",
     "baumwolle", "eiche", "leder", "leinen", "seide", "gross", "klein", "bio", "natur", "neu", "vegan",
 ];
+/// Claims that are common as tags, also in shops with another language.
+#[rustfmt::skip]
+const CLAIMS: &[&str] = &[
+    "bestseller", "bio", "eco", "fairtrade", "halal", "handmade", "hypoallergenic", "kids", "kosher", "men", "mens", "organic",
+    "recycled", "refurbished", "sustainable", "unisex", "vegan", "vegetarian", "vintage", "waterproof", "wireless", "women", "womens",
+];
 
 impl Language {
     /// English.
@@ -169,10 +175,10 @@ impl Language {
         }
     }
 
-    /// Whether a folded word ends a claim that looks like a type of product, as in "Gluten Free" and "Limited Edition".
+    /// Whether a folded word ends a claim that looks like a type of product, as in "Gluten Free" and "Boot Waterproof".
     pub(crate) fn ends_claim(self, word: &str) -> bool {
-        self == Self::ENGLISH
-            && ["collection", "edition", "free", "friendly", "skin"].contains(&word)
+        let english = ["collection", "edition", "free", "friendly", "skin"];
+        CLAIMS.contains(&word) || (self == Self::ENGLISH && english.contains(&word))
     }
 
     /// Whether a folded word says nothing about a product by itself.

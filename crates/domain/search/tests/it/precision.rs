@@ -621,6 +621,27 @@ fn a_property_at_the_end_of_a_few_names_keeps_its_tags() {
 }
 
 #[test]
+fn a_few_products_of_a_type_outweigh_any_number_of_tags() {
+    for (moisturizers, balms) in [(4, 40), (4, 41), (2, 50)] {
+        let lines = [
+            vec!["Daily Moisturizer | Skin"; moisturizers],
+            vec!["Lip Balm | Skin | | | moisturizer,vegan"; balms],
+        ];
+        let index = shop("en", &lines.concat());
+        assert_eq!(search(&index, "moisturizer").len(), moisturizers);
+        assert_eq!(search(&index, "vegan").len(), balms);
+    }
+}
+
+#[test]
+fn a_common_claim_keeps_its_tags_in_any_language() {
+    let lines = [&["Chokladkaka Vegan"; 3][..], &["Tvål | | | | vegan"; 31]];
+    assert_eq!(search(&shop("sv", &lines.concat()), "vegan").len(), 34);
+    let lines = [&["Rain Jacket Kids"; 3][..], &["Soap | | | | kids"; 31]];
+    assert_eq!(search(&shop("en", &lines.concat()), "kids").len(), 34);
+}
+
+#[test]
 fn tags_still_find_a_type_that_no_name_has() {
     let lines = [
         &["Oxford Shirt", "Body Wash", "Midi Dress"].repeat(5)[..],
