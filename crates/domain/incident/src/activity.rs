@@ -6,7 +6,7 @@ use serde::Serialize;
 use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
-use crate::signals::BACKLOG;
+use crate::signals::{BACKLOG, CPU, MEMORY, STATEMENTS};
 use crate::window::{SLOT, floor, per_second};
 use crate::{Micros, Name, Period, SECOND, Window};
 
@@ -32,6 +32,12 @@ pub struct Activity {
     pub cache_hit_ratio: Option<f64>,
     /// Number of waiting jobs in all queues; `null` if it was not measured.
     pub queue_depth: Option<f64>,
+    /// Share of its CPU cores that the busiest server has used, from 0 to 1; `null` if it was not measured. It is 0 outside Linux.
+    pub cpu_used_ratio: Option<f64>,
+    /// Resident memory of the largest server in bytes; `null` if it was not measured.
+    pub memory_bytes: Option<f64>,
+    /// Mean duration of the slowest SQL statement; `null` if none has run. A mean over all statements would hide it.
+    pub statement_ms: Option<f64>,
 }
 
 impl Window {
@@ -48,6 +54,10 @@ impl Window {
             let p95s = routes.map(|(route, _)| self.latency(route, &period).p95());
             let misses = self.highest(service, "cache_miss_share", &period);
             let backlogs = self.highest(service, BACKLOG, &period);
+            let peak = |metric| {
+                let values = self.highest(service, metric, &period).into_values();
+                values.reduce(f64::max)
+            };
             Activity {
                 at: Timestamp::from_micros(period.end),
                 requests_per_second: rate(requests.total()),
@@ -56,6 +66,9 @@ impl Window {
                 p95_ms: (admitted > 0.0).then(|| p95s.fold(0.0, f64::max) / 1e3),
                 cache_hit_ratio: misses.get("products").map(|share| 1.0 - share),
                 queue_depth: backlogs.into_values().reduce(|a, b| a + b),
+                cpu_used_ratio: peak(CPU),
+                memory_bytes: peak(MEMORY),
+                statement_ms: peak(STATEMENTS).map(|seconds| seconds * 1e3),
             }
         };
         (end - LENGTH..end)

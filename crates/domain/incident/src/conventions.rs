@@ -10,6 +10,7 @@ pub(crate) const SERVICE_GRAPH: &str = "traces_service_graph_request_total";
 /// Unit for readers, and the factor that converts a series to it.
 pub(crate) type Unit = (&'static str, f64);
 pub(crate) const MILLIS: Unit = ("ms", 1e3);
+pub(crate) const MEGABYTES: Unit = ("MB", 1e-6);
 pub(crate) const PERCENT: Unit = ("%", 100.0);
 pub(crate) const PER_SECOND: Unit = ("req/s", 1.0);
 
@@ -112,7 +113,6 @@ impl Quantity {
 
     /// Returns the name for readers and the unit of a metric; `None` if its unit is unknown, as in a table.
     pub(crate) fn title(metric: &str) -> Option<(&'static str, Unit)> {
-        const MEGABYTES: Unit = ("MB", 1e-6);
         Some(match Self::of(metric)? {
             LoopShare => ("Event loop utilization", PERCENT),
             CpuShare => ("CPU utilization", PERCENT),

@@ -15,6 +15,7 @@ mod place;
 mod ranking;
 mod resources;
 mod scope;
+mod usage;
 mod wording;
 
 use std::collections::BTreeSet;
@@ -22,12 +23,13 @@ use std::collections::BTreeSet;
 use stanchion_kernel::{Timestamp, Uuid};
 
 use crate::detect::{MIN_FACTOR, Symptom};
-use crate::signals::SWITCH;
-use crate::statistics::{percent, ratio};
+use crate::signals::{CPU, CPU_WAIT, SWITCH};
+use crate::statistics::{median, percent, ratio};
 use crate::window::{Trace, per_second};
 use crate::{
-    CauseKind, Evidence, Incident, IncidentImpact, IncidentStatus, Micros, Name, Operation,
-    Outcome, Period, Question, RunbookResult, RunbookStep, SECOND, Slo, Span, SpanKind, Window,
+    CauseKind, Evidence, Incident, IncidentCause, IncidentImpact, IncidentStatus, Micros, Name,
+    Operation, Outcome, Period, Question, RunbookResult, RunbookStep, SECOND, Slo, Span, SpanKind,
+    Window,
 };
 use budget::Budget;
 pub(crate) use charts::{charts, extend_charts};
@@ -39,6 +41,10 @@ pub(crate) use scope::slow_feature;
 /// Smallest number of traces on each side of the onset from which they show the symptoms.
 pub(crate) const MIN_TRACES: usize = 10;
 const MAX_SERVICES: usize = 10;
+const MAX_OTHER_WAITS: usize = 3;
+/// Bounds of [`Context::lacks_cpu`]: the threads that wait for a CPU, and the share of the CPUs that the server uses.
+const MIN_WAITING_THREADS: f64 = 1.0;
+const MAX_OWN_CPU: f64 = 0.5;
 
 /// A value before and after the onset.
 #[derive(Clone, Debug)]
@@ -132,6 +138,20 @@ impl<'a> Context<'a> {
 
     fn is_stanchion(&self, service: &Name) -> bool {
         self.window.series_of(service, SWITCH).next().is_some()
+    }
+
+    /// Whether other processes take the CPUs from a Stanchion server during the incident, so that it waits although it uses little itself.
+    fn lacks_cpu(&self, service: &Name) -> bool {
+        self.level(service, CPU_WAIT) >= MIN_WAITING_THREADS
+            && self.level(service, CPU) < MAX_OWN_CPU
+    }
+
+    /// Returns the median of a metric during the incident, on the instance where it is highest; 0 if it is unknown.
+    fn level(&self, service: &Name, metric: &str) -> f64 {
+        self.window
+            .series_of(service, metric)
+            .map(|(_, series)| median(&series.values(&self.question.incident)))
+            .fold(0.0, f64::max)
     }
 
     fn has_traces(&self) -> bool {
@@ -315,9 +335,11 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
     let table = analysis
         .main
         .map_or_else(Vec::new, |main| differences::table(&budget, main));
-    let coincidences = causes
-        .first()
-        .map(|_| differences::coincidences(context, &table));
+    let coincidences = causes.first().map(|_| {
+        let mut lines = other_waits(&analysis.observations, &causes);
+        lines.extend(differences::coincidences(context, &table));
+        lines
+    });
     let measures = analysis
         .findings
         .first()
@@ -348,6 +370,22 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
     (incident, measures)
 }
 
+/// Describes the waits for locks and pools that have risen, but explain none of the causes.
+fn other_waits(observations: &[Observation], causes: &[IncidentCause]) -> Vec<String> {
+    let is_other_wait = |seen: &&Observation| {
+        seen.is_label
+            && matches!(seen.kind, CauseKind::LockPileUp | CauseKind::PoolExhaustion)
+            && !causes
+                .iter()
+                .any(|cause| cause.evidence.contains(&seen.evidence))
+    };
+    let waits = observations
+        .iter()
+        .filter(is_other_wait)
+        .take(MAX_OTHER_WAITS);
+    waits.map(|seen| seen.evidence.text.clone()).collect()
+}
+
 fn impact(context: &Context<'_>, slo: Slo) -> Option<IncidentImpact> {
     let service = &context.question.endpoint.as_ref()?.service;
     let requests = |period| context.window.requests(service, period);
@@ -372,8 +410,11 @@ fn limitations(context: &Context<'_>, budget: &Budget<'_>) -> Vec<String> {
         .iter()
         .filter(|change| change.part.is_untraced());
     let untraced = ratio(untraced.map(|change| change.harm).sum(), budget.harm());
+    let mut services = context.related_services().into_iter();
+    let is_busy = services.any(|service| context.lacks_cpu(service));
     #[rustfmt::skip]
     let limitations = [
+        is_busy.then(|| "Other processes keep the CPUs busy. That lengthens every wait, and can hide another cause.".to_owned()),
         lacks(budget.phases.iter().all(|phase| phase.requests.len() >= MIN_TRACES), "fewer than ten traces before or after the onset"),
         lacks(has_metrics, "no metrics"),
         lacks(!window.templates.by_id.is_empty(), "no log lines"),

@@ -1,7 +1,7 @@
 //! Metrics of Stanchion that the runbook checks.
 
 use crate::CauseKind::{self, *};
-use crate::conventions::{MILLIS, PER_SECOND, PERCENT, Unit};
+use crate::conventions::{MEGABYTES, MILLIS, PER_SECOND, PERCENT, Unit};
 
 /// Computation of a series from Prometheus metrics.
 #[derive(Clone, Copy, Debug)]
@@ -60,6 +60,13 @@ pub(crate) const SWITCH: &str = "switch_enabled";
 pub(crate) const STREAMS: &str = "imports_and_exports";
 pub(crate) const BACKLOG: &str = "waiting_jobs";
 pub(crate) const POOL_WAIT: &str = "pool_wait_seconds";
+pub(crate) const WRITE_LOCK_WAIT: &str = "write_lock_wait_seconds";
+pub(crate) const MIN_WRITE_LOCK_WAIT: f64 = 0.05;
+pub(crate) const LOCK_WAITERS: &str = "lock_waiters";
+pub(crate) const CPU: &str = "cpu_used_share";
+pub(crate) const CPU_WAIT: &str = "threads_waiting_for_cpu";
+pub(crate) const MEMORY: &str = "memory_used_bytes";
+pub(crate) const STATEMENTS: &str = "statement_seconds";
 pub(crate) const JOB_WAIT: &str = "job_wait_seconds";
 
 #[rustfmt::skip]
@@ -68,12 +75,15 @@ pub(crate) const SIGNALS: &[Signal] = &[
         ExpensiveFeature, 1.0, Formula::Gauge, "stanchion_guard_switch_enabled", "switch"),
     signal(STREAMS, ("Running imports and exports", ("", 1.0)),
         RelatedChange, 1.0, Formula::Gauge, "stanchion_http_streams_in_flight", ""),
-    signal("threads_waiting_for_cpu", ("Wait for a CPU", ("threads", 1.0)),
+    signal(CPU_WAIT, ("Wait for a CPU", ("threads", 1.0)),
         CpuLoad, 0.5, Formula::Gauge, "stanchion_cpu_waiting_threads", ""),
     signal("cpu_throttled_share", ("CPU throttling", PERCENT),
         CpuLoad, 0.25, Formula::Gauge, "stanchion_cpu_throttled_ratio", ""),
-    signal("cpu_used_share", ("CPU utilization", PERCENT),
+    signal(CPU, ("CPU utilization", PERCENT),
         CpuLoad, 0.8, Formula::Gauge, "stanchion_cpu_used_ratio", ""),
+    // Without a known limit, no amount is evidence.
+    signal(MEMORY, ("Memory in use", MEGABYTES),
+        MemoryPressure, f64::INFINITY, Formula::Gauge, "process_resident_memory_bytes", ""),
     signal("memory_stall_share", ("Time stalled on memory", PERCENT),
         MemoryPressure, 0.1, Formula::Gauge, "stanchion_memory_stalled_ratio", ""),
     signal("disk_stall_share", ("Time stalled on the disk", PERCENT),
@@ -82,15 +92,15 @@ pub(crate) const SIGNALS: &[Signal] = &[
         IoSaturation, 0.8, Formula::Per("process_max_fds"), "process_open_fds", ""),
     signal("disk_used_share", ("Used disk space", PERCENT),
         IoSaturation, 0.8, Formula::Rest("stanchion_disk_size_bytes"), "stanchion_disk_available_bytes", "directory"),
-    signal("statement_seconds", ("Mean statement duration", MILLIS),
+    signal(STATEMENTS, ("Mean statement duration", MILLIS),
         SlowStatement, 0.02, Formula::Mean, "stanchion_db_statement_seconds", "statement"),
     signal(POOL_WAIT, ("Mean wait for a connection", MILLIS),
         PoolExhaustion, 0.01, Formula::Mean, "stanchion_db_pool_wait_seconds{lane!=\"sqlite-write\"}", "lane"),
-    signal("write_lock_wait_seconds", ("Mean wait for the write lock", MILLIS),
-        LockPileUp, 0.05, Formula::Mean, "stanchion_db_pool_wait_seconds{lane=\"sqlite-write\"}", ""),
+    signal(WRITE_LOCK_WAIT, ("Mean wait for the write lock", MILLIS),
+        LockPileUp, MIN_WRITE_LOCK_WAIT, Formula::Mean, "stanchion_db_pool_wait_seconds{lane=\"sqlite-write\"}", ""),
     signal("database_unreachable", ("Time without a connection to the database", PERCENT),
         DatabaseDown, 1.0, Formula::Gauge, "stanchion_db_unreachable", ""),
-    signal("lock_waiters", ("Wait for locks", ("transactions", 1.0)),
+    signal(LOCK_WAITERS, ("Wait for locks", ("transactions", 1.0)),
         LockPileUp, 1.0, Formula::Gauge, "stanchion_db_lock_waiters", ""),
     signal("locked_skus", ("Locked stock", ("SKUs", 1.0)),
         LockPileUp, 1.0, Formula::Gauge, "stanchion_stock_locked_skus", ""),

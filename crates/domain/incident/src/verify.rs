@@ -6,7 +6,7 @@ use crate::detect::{MIN_ERRORS, MIN_RISE, Symptom};
 use crate::runbook::{Context, Measure};
 use crate::signals::BACKLOG;
 use crate::sketch::Sketch;
-use crate::statistics::{median, millis, number, percent, ratio};
+use crate::statistics::{median, millis, number, percent};
 use crate::{Micros, Name, Operation, Period, Question, RecoveryCheck, SECOND, SeriesKey, Window};
 
 /// Number and length of the consecutive intervals in which the p95 must be normal.
@@ -124,14 +124,23 @@ impl Baseline {
         }
     }
 
-    /// Checks that the measure of the cause is nearer to its baseline than to its value during the incident.
-    /// There is no check if its series has ended, as that of a replaced instance does.
+    /// Checks that the measure of the cause has come at least halfway back to its baseline.
+    ///
+    /// There is no check if its series has ended, as that of a replaced instance does. Nor is there one if its mean was no worse during
+    /// the incident, for example after a spike in the baseline. A wait would otherwise have to rise again before the incident could end.
     fn check_cause(&self, window: &Window, period: &Period) -> Option<RecoveryCheck> {
         let (measure, before, during) = self.cause.as_ref()?;
         let value = measure.value(window, period)?;
-        let [shown, limit] = [value, before.midpoint(*during)].map(|number| measure.format(number));
-        let text = format!("{measure}: {shown} (limit {limit})");
-        let passed = (value - before).abs() <= (value - during).abs();
+        let halfway = before.midpoint(*during);
+        let (bound, passed) = if during > before {
+            ("limit", value <= halfway)
+        } else if during < before && measure.can_be_too_low() {
+            ("minimum", value >= halfway)
+        } else {
+            return None;
+        };
+        let [value, halfway] = [value, halfway].map(|number| measure.format(number));
+        let text = format!("{measure}: {value} ({bound} {halfway})");
         Some(RecoveryCheck { text, passed })
     }
 
@@ -145,7 +154,8 @@ impl Baseline {
         let queues = backlogs(window, service, &(end - INTERVAL..end)).into_iter();
         let backlog = queues
             .map(|(queue, jobs)| jobs - 1.5 * self.backlogs.get(&queue).unwrap_or(&0.0))
-            .fold(0.0, f64::max);
+            .fold(0.0, f64::max)
+            .round();
         let errors = error_ratio(
             self.limits.symptom,
             &window.latency(&self.endpoint, &period),
@@ -159,10 +169,12 @@ impl Baseline {
             "The p95 is unknown, because the endpoint has no requests".to_owned()
         };
         check(p95 > 0.0 && p95 <= self.limits.p95, text);
-        let share = (ratio(goodput, self.goodput) * 100.0).floor() / 100.0;
-        let [value, limit] = [share, MIN_GOODPUT].map(percent);
-        let text = format!("Goodput: {value} of the baseline (minimum {limit})");
-        check(goodput >= MIN_GOODPUT * self.goodput, text);
+        if self.goodput > 0.0 {
+            let share = (goodput / self.goodput * 100.0).floor() / 100.0;
+            let [value, limit] = [share, MIN_GOODPUT].map(percent);
+            let text = format!("Goodput: {value} of the baseline (minimum {limit})");
+            check(share >= MIN_GOODPUT, text);
+        }
         let text = format!("Backlog: {backlog:.0} additional jobs (limit {SPARE_JOBS})");
         check(backlog <= SPARE_JOBS, text);
         if p95 > 0.0 {

@@ -1,4 +1,4 @@
-//! A dead letter and a webhook with attempts, so that the console has a failure to show.
+//! A job and a webhook that succeed after failed attempts, so that the console has failures to show but nothing to warn about.
 //!
 //! They come from real requests to the router, once for each database. If the server stops before both are complete, its
 //! next start adds them. Neither causes work during a drill.
@@ -20,10 +20,10 @@ const KIND: &str = "invoice.send";
 const WEBHOOK: &str = "/v1/webhooks/erp-demo";
 /// Event types that neither drills nor the demo images cause.
 const TYPES: [&str; 2] = ["product.created", "product.deleted"];
-/// The reasons and messages with which the attempts of the job fail.
-const ATTEMPTS: [(&str, &str); 2] = [
-    ("error", "the mail server did not respond within 10 seconds"),
-    ("permanent", "550 no such mailbox: ada@shop.example"),
+/// The messages with which the job's first attempts fail.
+const ERRORS: [&str; 2] = [
+    "the mail server did not respond within 10 seconds",
+    "451 try again later: ada@shop.example",
 ];
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
@@ -40,22 +40,22 @@ impl Client {
     /// Adds both examples. The demo works without them, so an error is only logged.
     pub(crate) async fn add_failures(self) {
         match self.add_both().await {
-            Ok(()) => tracing::info!("added the demo's dead letter and webhook"),
-            Err(error) => tracing::warn!(%error, "cannot add the demo's dead letter and webhook"),
+            Ok(()) => tracing::info!("added the demo's job and webhook"),
+            Err(error) => tracing::warn!(%error, "cannot add the demo's job and webhook"),
         }
     }
 
     async fn add_both(&self) -> anyhow::Result<()> {
-        let (job, webhook) = tokio::join!(self.add_dead_letter(), self.add_webhook());
+        let (job, webhook) = tokio::join!(self.add_job(), self.add_webhook());
         job.and(webhook)?;
         Ok(fill::mark_as_finished(&self.store, self.key.id).await?)
     }
 
-    async fn add_dead_letter(&self) -> anyhow::Result<()> {
+    async fn add_job(&self) -> anyhow::Result<()> {
         let path = format!("/v1/jobs?queue={QUEUE}&kind={KIND}&limit=1");
         let earlier = &self.send(Method::GET, &path, Value::Null).await?["items"][0];
         match earlier["state"].as_str() {
-            Some("dead") => return Ok(()),
+            Some("completed") => return Ok(()),
             // The lease of an interrupted start is lost, so its job cannot be continued.
             Some("waiting" | "running") => {
                 let id = earlier["id"].as_str().unwrap_or_default();
@@ -67,18 +67,25 @@ impl Client {
         let args = json!({"order": "A-1042", "to": "ada@shop.example"});
         let job = json!({"kind": KIND, "queue": QUEUE, "args": args});
         self.send(Method::POST, "/v1/jobs", job).await?;
-        for (reason, message) in ATTEMPTS {
-            let claim = json!({"worker": "demo-mailer", "wait_seconds": 10});
-            let path = format!("/v1/queues/{QUEUE}/claim");
-            let job = &self.send(Method::POST, &path, claim).await?["jobs"][0];
-            let report = json!({
-                "attempt": job["attempt"], "lease": job["lease"], "reason": reason, "message": message,
-                "retry_after_seconds": (reason == "error").then_some(0),
-            });
-            let path = format!("/v1/jobs/{}/fail", job["id"].as_str().unwrap_or_default());
-            self.send(Method::POST, &path, report).await?;
+        for message in ERRORS {
+            let failure = json!({"reason": "error", "message": message, "retry_after_seconds": 0});
+            self.attempt("fail", failure).await?;
         }
-        Ok(())
+        self.attempt("complete", json!({})).await
+    }
+
+    /// Claims the job, and sends a report to the route `outcome`.
+    async fn attempt(&self, outcome: &str, mut report: Value) -> anyhow::Result<()> {
+        let claim = json!({"worker": "demo-mailer", "wait_seconds": 10});
+        let path = format!("/v1/queues/{QUEUE}/claim");
+        let job = &self.send(Method::POST, &path, claim).await?["jobs"][0];
+        report["attempt"] = job["attempt"].clone();
+        report["lease"] = job["lease"].clone();
+        let path = format!(
+            "/v1/jobs/{}/{outcome}",
+            job["id"].as_str().unwrap_or_default()
+        );
+        self.send(Method::POST, &path, report).await.map(drop)
     }
 
     /// Leaves a working webhook, whose log has a failure and a success.

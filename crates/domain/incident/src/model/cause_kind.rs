@@ -97,6 +97,21 @@ impl CauseKind {
         )
     }
 
+    /// Whether its evidence is time that was spent waiting. On a busy machine, every wait grows.
+    pub(crate) fn rests_on_waits(self) -> bool {
+        use CauseKind::*;
+        matches!(
+            self,
+            Queueing
+                | SlowDependency
+                | PoolExhaustion
+                | SlowStatement
+                | LockPileUp
+                | NetworkDelay
+                | CpuLoad
+        )
+    }
+
     /// Returns the step of the runbook that checks the metrics of this cause.
     pub(crate) fn step(self) -> RunbookStep {
         use CauseKind::*;

@@ -31,7 +31,7 @@ pub struct Incident {
     pub failures: Vec<FailureGroup>,
     /// Up to 15 properties that set the affected requests apart; empty if the traces show no symptom.
     pub differences: Vec<Difference>,
-    /// Up to 12 operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated.
+    /// Up to 15 waits, operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated.
     pub coincidences: Vec<String>,
     /// Missing signals and other problems with the telemetry.
     pub limitations: Vec<String>,

@@ -10,6 +10,7 @@
 
 use super::budget::{Budget, Role, Way};
 use super::place::{COMPARABLE, Place};
+use super::usage::{Access, is_slow_read};
 use super::wording::{self, observation};
 use super::{Context, Measure, Observation, traceql};
 use crate::CauseKind::*;
@@ -99,11 +100,13 @@ fn explain(
         let inside = split.inside - place.wait.map_or(0.0, |_| split.queued);
         ratio(inside, inside + split.outside) >= MIN_SHARE
     });
+    let access = Access::of(budget, place.change, place.service);
     let fits = |observation: &&Observation| {
         observation.is_label
             && observation.service == *place.service
             && observation.kind.explains(place.kind)
             && (is_inside || !observation.kind.is_in_process())
+            && access.can_wait_for(observation)
             // A statement already has its connection, and a request in transit needs none.
             && (observation.kind != PoolExhaustion || (part.kind != SpanKind::Statement && part.role != Role::Gap))
     };
@@ -120,6 +123,11 @@ fn explain(
             && other.delay.max(delay) <= MIN_RISE * other.delay.min(delay)
     });
     let is_measured = match (label, place.kind) {
+        // Most locks concern only writes, so a slow read points to another cause or to a second one.
+        (Some(label), _) if label.kind == LockPileUp => !budget
+            .changes
+            .iter()
+            .any(|change| is_slow_read(budget, change)),
         (Some(label), _) => !label.is_doubtful,
         // A statement that was rare can have its usual duration, and a slow process also ends its statements late.
         (_, SlowStatement) => {
@@ -130,9 +138,11 @@ fn explain(
         (_, PoolExhaustion) => is_own || place.change.way == Way::Slower,
         (_, kind) => matches!(kind, Queueing | QueueBacklog),
     };
+    let kind = label.map_or(place.kind, |label| label.kind);
+    let is_obscured = kind.rests_on_waits() && context.lacks_cpu(place.service);
     let confidence = if !is_clear || part.is_untraced() {
         ConfidenceLevel::Low
-    } else if is_measured {
+    } else if is_measured && !is_obscured {
         ConfidenceLevel::High
     } else {
         ConfidenceLevel::Medium

@@ -45,6 +45,18 @@ impl Measure {
         })
     }
 
+    /// Whether a lower value can be the worse one, as for an availability, an unknown metric, or a log line that has stopped.
+    pub(crate) fn can_be_too_low(&self) -> bool {
+        match self {
+            Self::Series(key) => {
+                Signal::named(&key.metric).is_none()
+                    && matches!(Quantity::of(&key.metric), None | Some(Quantity::Outcomes))
+            }
+            Self::Requests(..) | Self::Time(_) => false,
+            Self::Lines(_) => true,
+        }
+    }
+
     /// Returns the unit for readers. An unknown metric has none.
     pub(crate) fn unit(&self) -> Unit {
         match self {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::budget::{Budget, Change, NOTICEABLE, Role, Way};
+use super::usage::{Access, is_slow_read};
 use super::{Context, Measure, load};
 use crate::CauseKind::{self, *};
 use crate::detect::{FAILURE_COST, MIN_FACTOR, MIN_RISE};
@@ -77,6 +78,7 @@ pub(super) fn places<'a>(
         }
     }
     all.sort_by(|one, other| other.harm.total_cmp(&one.harm));
+    prefer_slow_read(context, budget, &mut all);
     let mut services: Vec<Place<'a>> = Vec::new();
     for place in all {
         match services
@@ -89,6 +91,30 @@ pub(super) fn places<'a>(
     }
     services.sort_by(|one, other| other.harm.total_cmp(&one.harm));
     services
+}
+
+/// If Stanchion's writes have lost the most time, but the incident is about a read with a slow statement, moves that statement first.
+fn prefer_slow_read(context: &Context<'_>, budget: &Budget<'_>, places: &mut [Place<'_>]) {
+    let Some(main) = places
+        .first()
+        .filter(|main| context.is_stanchion(main.service))
+    else {
+        return;
+    };
+    let is_of_endpoint = |request: &usize| {
+        let operation = &budget.phases[1].requests[*request].span.operation;
+        context.question.endpoint.as_ref() == Some(operation)
+    };
+    let is_subject = |place: &Place<'_>| {
+        place.service == main.service
+            && place.change.affected.iter().any(is_of_endpoint)
+            && is_slow_read(budget, place.change)
+    };
+    if Access::of(budget, main.change, main.service) == Access::Writes
+        && let Some(at) = places.iter().position(is_subject)
+    {
+        places[..=at].rotate_right(1);
+    }
 }
 
 impl Place<'_> {
@@ -155,10 +181,10 @@ fn owner<'a>(
         change.way == Way::More && (change.means[1] >= MIN_FACTOR || !context.is_stanchion(caller));
     // Stanchion runs some statements in batches, whose wait for a connection has no span of its own.
     let is_pool_wait = || {
-        let mut waits = budget
-            .changes
-            .iter()
-            .filter(|change| change.part.kind == SpanKind::PoolWait);
+        let access = Access::of(budget, change, caller);
+        let mut waits = budget.changes.iter().filter(|other| {
+            other.part.kind == SpanKind::PoolWait && access.can_wait_in(&other.part.operation.name)
+        });
         let is_similar = |other: &Change<'_>| {
             other.delay.max(change.delay) <= MIN_RISE * other.delay.min(change.delay)
         };

@@ -6,6 +6,7 @@ use super::load::{Loads, request_rate};
 use super::{Context, Measure, Observation, traceql};
 use crate::CauseKind::{self, *};
 use crate::detect::{MIN_FACTOR, MIN_RISE};
+use crate::signals::{MIN_WRITE_LOCK_WAIT, WRITE_LOCK_WAIT};
 use crate::statistics::{number, ratio};
 use crate::window::per_second;
 use crate::{Name, Span, Tag};
@@ -50,8 +51,8 @@ fn traffic(context: &Context<'_>, service: &Name) -> Vec<Observation> {
             per_second(load.requests, periods[1]),
         ];
         let relative = growth(rates) / growth([total[0] - rates[0], total[1] - rates[1]]).max(1.0);
-        let share =
-            ratio(load.requests, after.total.requests).max(ratio(load.time, after.total.time));
+        let share_of_requests = ratio(load.requests, after.total.requests);
+        let share = share_of_requests.max(ratio(load.time, after.total.time));
         // A proxy, or the only client, carries every surge without being its cause.
         let was_dominant = ratio(rates[0], total[0]) > 0.8;
         let is_surge = relative >= MIN_GROWTH
@@ -66,7 +67,11 @@ fn traffic(context: &Context<'_>, service: &Name) -> Vec<Observation> {
             Tag::Feature if is_surge => ExpensiveFeature,
             _ => continue,
         };
-        found.push(observation(service, Some(group), kind, rates).label(0.0));
+        let mut seen = observation(service, Some(group), kind, rates);
+        // A client that only waits for somebody else's lock has most of the time too.
+        seen.is_doubtful = share_of_requests < MIN_SHARE
+            && context.level(service, WRITE_LOCK_WAIT) >= MIN_WRITE_LOCK_WAIT;
+        found.push(seen.label(0.0));
     }
     found
 }

@@ -43,3 +43,23 @@ fn a_slow_route_is_not_hidden_by_a_busy_one() {
     let batch = cached.chain([request(1, "GET /slow", 300_000)]).collect();
     assert!(activity(batch)[1].p95_ms.unwrap() > 200.0);
 }
+
+#[test]
+fn resources_are_those_of_the_busiest_server_and_the_slowest_statement() {
+    let mut batch = Batch::default();
+    for (metric, values) in [
+        ("cpu_used_share", [0.25, 0.75]),
+        ("memory_used_bytes", [2e8, 1e8]),
+        ("statement_seconds", [0.001, 0.25]),
+    ] {
+        for (name, value) in ["a", "b"].into_iter().zip(values) {
+            let mut point = point("shop", metric, 398, value);
+            point.key.labels = name.into();
+            batch.points.push(point);
+        }
+    }
+    let resources = |at: Activity| [at.cpu_used_ratio, at.memory_bytes, at.statement_ms];
+    let [idle, last] = activity(batch).try_into().unwrap();
+    assert_eq!(resources(idle), [None; 3]);
+    assert_eq!(resources(last), [0.75, 2e8, 250.0].map(Some));
+}

@@ -111,6 +111,99 @@ fn the_queue_behind_a_slow_statement_is_no_sign_of_a_busy_process() {
     }
 }
 
+/// The waits are those of a tour on an overloaded machine, which blamed the write lock for a slow list of products.
+#[test]
+fn a_lock_or_a_pool_is_the_cause_only_of_requests_that_use_it() {
+    let statement: Fault = |request| request.statement = 278;
+    let without_database: Fault = |request| {
+        request.code = 278;
+        request.statements = 0;
+    };
+    let write_lock = ("write_lock_wait_seconds", 0.07, 0.282);
+    let stock = ("locked_skus", 0.0, 4.0);
+    let postgres = ("lock_waiters", 0.0, 4.0);
+    let pool = ("pool_wait_seconds", 0.001, 0.282);
+    for (fault, route, wait, expected) in [
+        (statement, "GET /orders", write_lock, (SlowStatement, true)),
+        (statement, "POST /orders", write_lock, (LockPileUp, true)),
+        (statement, "GET /orders", stock, (SlowStatement, true)),
+        (statement, "GET /orders", postgres, (LockPileUp, false)),
+        (statement, "POST /orders", postgres, (LockPileUp, true)),
+        (without_database, "GET /orders", postgres, (Slowdown, false)),
+        (without_database, "GET /orders", pool, (Slowdown, false)),
+    ] {
+        let edit = |at, batch: &mut Batch| {
+            levels(&[wait])(at, batch);
+            spans(
+                |span| span.id == 3,
+                |span| span.operation.name = route.into(),
+            )(at, batch);
+        };
+        let incident = incident(fault, edit);
+        let text = report::plain(&incident);
+        assert_eq!(finding(&incident), Some(expected), "{route}: {text}");
+        let is_listed = incident
+            .coincidences
+            .iter()
+            .any(|line| line.ends_with(" after."));
+        assert_eq!(is_listed, expected.0 != LockPileUp, "{route}: {text}");
+    }
+}
+
+/// The levels are those of drills beside busy CPUs. A backlog was taken for a lock pile-up, and a slow statement for a CPU load.
+#[test]
+fn a_wait_proves_little_while_other_processes_use_the_cpus() {
+    let lock = ("write_lock_wait_seconds", 0.055, 0.617);
+    let waiting = |before, after| ("threads_waiting_for_cpu", before, after);
+    let used = |share| ("cpu_used_share", share, share);
+    for (metrics, expected) in [
+        ([lock, waiting(0.1, 0.1), used(0.08)], (LockPileUp, true)),
+        ([lock, waiting(5.0, 6.0), used(0.08)], (LockPileUp, false)),
+        ([lock, waiting(0.99, 6.8), used(0.08)], (CpuLoad, false)),
+        ([lock, waiting(0.99, 6.8), used(0.9)], (CpuLoad, true)),
+    ] {
+        let edit = |at, batch: &mut Batch| {
+            levels(&metrics)(at, batch);
+            spans(
+                |span| span.id == 3,
+                |span| span.operation.name = "POST /orders".into(),
+            )(at, batch);
+        };
+        let incident = incident(slow_code, edit);
+        assert_eq!(finding(&incident), Some(expected), "{metrics:?}");
+        let is_explained = report::plain(&incident).contains("keep the CPUs busy");
+        assert_eq!(is_explained, !expected.1, "{metrics:?}");
+    }
+}
+
+#[test]
+fn a_writer_that_holds_the_lock_does_not_hide_a_slow_read() {
+    let both = |at, batch: &mut Batch| {
+        let metrics = [
+            ("switch_enabled", 1.0, 1.0),
+            ("write_lock_wait_seconds", 0.001, 0.282),
+        ];
+        levels(&metrics)(at, batch);
+        let mut writes = second(at + 1_000, |request| {
+            request.statement = if at < ONSET { 3 } else { 600 }
+        });
+        for span in &mut writes.spans {
+            span.start -= 1_000 * SECOND;
+            span.operation.name = span
+                .operation
+                .name
+                .replace("GET", "POST")
+                .replace("find", "save")
+                .into();
+        }
+        batch.spans.extend(writes.spans);
+    };
+    let window = window(slow, both);
+    assert_eq!(finding(&explain(&window)), Some((SlowStatement, true)));
+    let of_writes = explain_endpoint(&window, "POST /page");
+    assert_eq!(finding(&of_writes), Some((LockPileUp, false)));
+}
+
 #[test]
 fn failed_calls_and_the_pauses_between_them_belong_to_the_callee() {
     for (pause, kind) in [(400_000, Errors), (0, FailedCalls)] {
@@ -180,6 +273,26 @@ fn a_surge_of_one_group_explains_a_slow_statement_and_a_deployment_does_not() {
         assert_cause(&incident(fault, of_stanchion), kind, "shop");
         let foreign = report::verdict(&incident(fault, |_, _| {}));
         assert!(!foreign.contains("new"), "{foreign}");
+    }
+}
+
+/// Beside an unrelated writer, a drill's backend went from 9 to 34 of 125 requests per second, and was taken for a greedy client.
+#[test]
+fn a_client_that_waits_for_a_lock_is_not_proven_greedy() {
+    for (lock_wait, is_confident) in [(0.003, true), (0.098, false)] {
+        let fault = |request: &mut Request| {
+            if request.number < 4 {
+                request.statement = 95;
+                request.weight = 3.0;
+                request.tags = vec![(Tag::Client, "backend".into())];
+            }
+        };
+        let metrics = [
+            ("switch_enabled", 1.0, 1.0),
+            ("write_lock_wait_seconds", 0.003, lock_wait),
+        ];
+        let incident = incident(fault, levels(&metrics));
+        assert_eq!(finding(&incident), Some((GreedyClient, is_confident)));
     }
 }
 

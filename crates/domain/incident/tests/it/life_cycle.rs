@@ -485,6 +485,30 @@ fn the_recovery_does_not_wait_for_the_series_of_a_replaced_instance() {
     assert_eq!(server.run(100, healthy), Some(Recovered));
 }
 
+/// A spike at the end of the baseline lifts its mean above that of the incident. The check then wanted the wait to stay high.
+#[test]
+fn a_spike_in_the_baseline_does_not_keep_an_incident_open() {
+    let mut server = Server::new(&[], 0.2, "search");
+    let waiting = |at| {
+        let threads = match at {
+            30..32 => 100.0,
+            40..66 => 2.0,
+            _ => 0.1,
+        };
+        point("shop", "threads_waiting_for_cpu", at, threads)
+    };
+    server.window.add((0..66).map(waiting).collect());
+    assert_eq!(server.run(26, |request| request.code = 200), Some(Open));
+    assert_contains(&server.report(), "Cause: CPU load");
+    server.window.add((66..100).map(waiting).collect());
+    assert_eq!(
+        server.run(34, healthy),
+        Some(Recovered),
+        "{}",
+        server.report()
+    );
+}
+
 #[test]
 fn other_services_cannot_use_all_open_incidents() {
     for (services, expected) in [(1, 3), (4, 8)] {

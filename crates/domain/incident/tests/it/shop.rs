@@ -171,8 +171,12 @@ pub(crate) fn spans(
 }
 
 pub(crate) fn explain(window: &Window) -> Incident {
+    explain_endpoint(window, "GET /page")
+}
+
+pub(crate) fn explain_endpoint(window: &Window, route: &str) -> Incident {
     let question = Question {
-        endpoint: Some(Operation::new("web", "GET /page")),
+        endpoint: Some(Operation::new("web", route)),
         baseline: 0..ONSET * SECOND,
         incident: ONSET * SECOND..END * SECOND,
         is_searched: false,

@@ -28,6 +28,21 @@ const CHARTS = [
     top: 2,
     tone: "bad",
   },
+  { title: "CPU", field: "cpu_used_ratio", unit: "%", factor: 100, top: 100 },
+  {
+    title: "Memory",
+    field: "memory_bytes",
+    unit: "MB",
+    factor: 1e-6,
+    top: 100,
+  },
+  {
+    title: "Slowest database statement",
+    field: "statement_ms",
+    unit: "ms",
+    top: 2,
+  },
+  { title: "Queue depth", field: "queue_depth", unit: "jobs", top: 10 },
   {
     title: "Cache hit ratio",
     field: "cache_hit_ratio",
@@ -36,7 +51,6 @@ const CHARTS = [
     top: 100,
     tone: "good",
   },
-  { title: "Queue depth", field: "queue_depth", unit: "jobs", top: 10 },
   {
     title: "Shed requests",
     field: "shed_per_second",

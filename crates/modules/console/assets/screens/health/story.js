@@ -26,6 +26,8 @@ const STORAGE = "stanchion.story";
 const FAULT = "slow-statement";
 /** The fault lasts five minutes, but an incident that is not detected by this time will not come. */
 const DETECTION_MS = 120_000;
+/** Two minutes after the fault's end, only another load can keep the checks failing. */
+const RECOVERY_MS = 420_000;
 const STEPS = [
   { title: "Traffic starts", text: "Shoppers send 100 requests per second." },
   {
@@ -146,6 +148,10 @@ async function advance(signal) {
   const obstacle =
     (incident?.status === "unverified" &&
       "The observation ended before the recovery was verified.") ||
+    (incident &&
+      step < STEPS.length &&
+      sinceFault > RECOVERY_MS &&
+      notRecovered(incident)) ||
     (!incident &&
       !hasFault &&
       "The drill has ended, or another one has replaced it.") ||
@@ -153,6 +159,12 @@ async function advance(signal) {
       sinceFault > DETECTION_MS &&
       "No slowdown was detected. An earlier incident or a busy machine can disturb the baseline.");
   return { story, step, obstacle, hasFault, incident, mitigation };
+}
+
+/** @param {Schemas["Incident"]} incident */
+function notRecovered({ checks }) {
+  const failed = checks.find(({ passed }) => !passed);
+  return `The fault has ended, but the recovery is not verified yet, perhaps because this machine is busier than before. ${failed?.text ?? ""}`;
 }
 
 /** Returns the incident that began with the fault, preferring one that names it. @param {Story} story @param {AbortSignal} signal */
