@@ -8,13 +8,15 @@ from stanchion.webhooks import WebhookEvent
 
 def receive(event: WebhookEvent) -> None:
     print(event["type"] == "stock.outt")  # type: ignore[comparison-overlap]
+    if event["type"] == "order.canceled":
+        assert_type(event["data"]["version"], int)
     if event["type"] == "stock.out":
         assert_type(event["data"].get("product_id"), str | None)
         print(event["data"]["slug"])  # type: ignore[typeddict-item]
 
 
 def subscribe(client: Stanchion) -> None:
-    client.put_webhook("erp", {"types": ["*", "product.*", "stock.out"]})
+    client.put_webhook("erp", {"types": ["*", "order.*", "product.*", "stock.out"]})
     client.put_webhook("erp", {"types": client.get_webhook("erp")["types"]})
     client.put_webhook("erp", {"types": ["stock.outt"]})  # type: ignore[list-item]
     client.put_webhook("erp", {"types": ["products.*"]})  # type: ignore[list-item]

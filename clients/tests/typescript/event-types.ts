@@ -8,6 +8,7 @@ export function receive(event: WebhookEvent) {
   if (event.type === "stock.outt") return;
   // @ts-expect-error: a gap has no version
   event.data.version satisfies number | undefined;
+  if (event.type === "order.canceled") event.data.version satisfies number;
   if (event.type !== "stock.out") return;
   event.data.product_id satisfies string | undefined;
   // @ts-expect-error: only products have a slug
@@ -15,7 +16,7 @@ export function receive(event: WebhookEvent) {
 }
 
 export async function subscribe(client: Stanchion) {
-  await client.putWebhook("erp", { types: ["*", "product.*", "stock.out"] });
+  await client.putWebhook("erp", { types: ["*", "order.*", "product.*", "stock.out"] });
   await client.putWebhook("erp", { types: (await client.getWebhook("erp")).types });
   // @ts-expect-error: no such type
   await client.putWebhook("erp", { types: ["stock.outt"] });

@@ -206,6 +206,19 @@ pub enum ReservationScan {
         /// Largest number of reservations.
         limit: u32,
     },
+    /// A range of the reservations that a search for a reference finds, by descending id.
+    Matching {
+        /// The text whose ASCII letters are compared without regard to case. It can be any part of a reference.
+        text: String,
+        /// Number of the newest reservations, of the newest confirmed ones and of the held ones in which to look for it.
+        window: u32,
+        /// Whole references that match at any age.
+        spellings: [String; 3],
+        /// The last reservation before the range.
+        after: Uuid,
+        /// Largest number of reservations.
+        limit: u32,
+    },
     /// A range of held reservations, by descending expiry and id.
     Held {
         /// Expiry and id of the last reservation before the range.

@@ -21,6 +21,7 @@ mod safety_stock;
 mod settlements;
 mod shipments;
 mod shortages;
+mod totals;
 mod transactions;
 mod unknown;
 mod unsellable;
@@ -197,6 +198,11 @@ macro_rules! conformance_cases {
             feed::adjustments_and_levels_are_announced_once,
             feed::a_level_is_announced_in_the_transaction_that_reaches_it,
             feed::only_expired_reservations_are_announced,
+            feed::each_step_of_an_order_is_announced_once,
+            feed::carts_and_imports_are_not_announced_as_orders,
+            totals::totals_include_removed_and_uncounted_lines_and_whole_bundles,
+            totals::totals_keep_the_skus_with_which_they_were_confirmed,
+            totals::an_import_of_fewer_orders_cancels_nothing,
             transactions::a_rollback_undoes_all_changes_of_a_shared_transaction,
             transactions::a_refused_command_leaves_a_shared_transaction_usable,
             transactions::units_are_reserved_and_sold_in_one_transaction,

@@ -38,8 +38,11 @@ use hold::{Cart, SafetyStock};
 
 /// The topic of stock changes on the change feed: adjustments, and changes of the [`Level`].
 pub const TOPIC: &str = "stock";
-/// The topic of reservations on the change feed. Only expired ones are announced, because clients end the others.
+/// The topic of expired carts on the change feed. Release 0.3 takes each of its changes for an expiry.
 pub const RESERVATION_TOPIC: &str = "reservation";
+/// The topic of the steps of orders on the change feed. The state of a change is `confirmed`, `fulfilled`, `canceled`, `returned` or
+/// `updated`.
+pub const ORDER_TOPIC: &str = "order";
 /// The topic on the change feed for a SKU that has become [short](StockRow::shortages), or shorter than it was.
 pub const SHORTAGE_TOPIC: &str = "shortage";
 /// The topic on the change feed under which the server announces the [changed SKUs](crate::StockConfig::notes_changed_skus).
@@ -112,6 +115,14 @@ pub struct Plan {
 impl Plan {
     pub(crate) fn changed_skus(&self) -> Vec<&str> {
         self.rows.iter().map(|(_, row)| row.sku.as_str()).collect()
+    }
+
+    /// Whether the commit should wake the consumers of the change feed. Orders wait for the next poll, because every sale would otherwise
+    /// make each cache and index of each server read the feed.
+    pub(crate) fn wakes_consumers(&self) -> bool {
+        self.changes
+            .iter()
+            .any(|change| change.topic != ORDER_TOPIC)
     }
 
     /// Whether there is nothing to write.

@@ -35,15 +35,15 @@ pub use backend::postgres::flight;
 pub use builder::StockBuilder;
 pub use config::{StockConfig, UncountedSkus};
 pub use count_times::CountTimes;
-pub use decide::{QUANTITY_TOPIC, RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};
+pub use decide::{ORDER_TOPIC, QUANTITY_TOPIC, RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
 pub use later::LaterMovements;
 pub use locations::{LocationEdit, Locations, MAX_LOCATION_NAME};
 pub use model::{
-    Allocation, BACKORDER, DEFAULT_LOCATION, FormerSku, HeldLine, LedgerEntry, Level, Line, Lines,
-    LinesError, Location, MAX_BUNDLES, MAX_CART_SKUS, MAX_COMPONENTS, MAX_LINES, MAX_LOCATION_CODE,
-    MAX_LOCATIONS, MAX_ON_HAND, MAX_QUANTITY, MAX_SKU, Movement, MovementKind, Outcome, Refusal,
-    Reservation, Short, State, StockRow, Units,
+    Allocation, BACKORDER, DEFAULT_LOCATION, FormerSku, HeldLine, LedgerEntry, Level, Line,
+    LineTotals, Lines, LinesError, Location, MAX_BUNDLES, MAX_CART_SKUS, MAX_COMPONENTS, MAX_LINES,
+    MAX_LOCATION_CODE, MAX_LOCATIONS, MAX_ON_HAND, MAX_QUANTITY, MAX_SKU, Movement, MovementKind,
+    Outcome, Refusal, Reservation, Short, State, StockRow, Units,
 };
 pub use request::{
     Adjust, Amend, Configure, Confirm, Count, Expire, Fulfill, MAX_COUNT_AGE, MAX_REASON,

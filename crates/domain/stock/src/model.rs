@@ -8,6 +8,7 @@ mod movement;
 mod outcome;
 mod reservation;
 mod row;
+mod totals;
 
 pub use former_sku::FormerSku;
 pub(crate) use held_line::StoredLine;
@@ -22,3 +23,5 @@ pub use movement::{LedgerEntry, Movement, MovementKind};
 pub use outcome::{Outcome, Refusal, Short};
 pub use reservation::{Reservation, State};
 pub use row::{Level, MAX_ON_HAND, StockRow, Units};
+pub use totals::LineTotals;
+pub(crate) use totals::OrderedLine;

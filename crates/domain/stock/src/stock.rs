@@ -78,6 +78,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "returns",
             sql: include_str!("../migrations/sqlite/0008_returns.sql"),
         },
+        Migration {
+            version: 9,
+            name: "ordered_lines",
+            sql: include_str!("../migrations/sqlite/0009_ordered_lines.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -119,6 +124,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 8,
             name: "returns",
             sql: include_str!("../migrations/postgres/0008_returns.sql"),
+        },
+        Migration {
+            version: 9,
+            name: "ordered_lines",
+            sql: include_str!("../migrations/postgres/0009_ordered_lines.sql"),
         },
     ],
 };

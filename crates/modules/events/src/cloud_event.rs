@@ -8,6 +8,7 @@ use stanchion_catalog::{
 use stanchion_incident::Incident;
 use stanchion_incident::backend::TOPIC as INCIDENT_TOPIC;
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_stock::ORDER_TOPIC;
 use stanchion_store::feed::{Change, Entry, Kind};
 use stanchion_store::{Store, StoreError};
 use stanchion_web::Problem;
@@ -31,7 +32,7 @@ enum When {
 }
 
 /// Event types with their topics in the change feed.
-const TYPES: [(&str, &str, When); 23] = [
+const TYPES: [(&str, &str, When); 28] = [
     ("product.created", PRODUCT_TOPIC, When::Kind(Kind::Created)),
     ("product.updated", PRODUCT_TOPIC, When::Kind(Kind::Updated)),
     ("product.deleted", PRODUCT_TOPIC, When::Kind(Kind::Deleted)),
@@ -78,6 +79,11 @@ const TYPES: [(&str, &str, When); 23] = [
         stanchion_stock::RESERVATION_TOPIC,
         When::Always,
     ),
+    ("order.confirmed", ORDER_TOPIC, When::State("confirmed")),
+    ("order.fulfilled", ORDER_TOPIC, When::State("fulfilled")),
+    ("order.canceled", ORDER_TOPIC, When::State("canceled")),
+    ("order.returned", ORDER_TOPIC, When::State("returned")),
+    ("order.updated", ORDER_TOPIC, When::State("updated")),
     (JOB_DEAD, stanchion_jobs::TOPIC, When::Always),
     ("incident.opened", INCIDENT_TOPIC, When::State("opened")),
     (
@@ -99,7 +105,7 @@ fn scope(r#type: &str) -> Option<Scope> {
         "feed" => return None,
         "product" | "image" => Scope::CatalogRead,
         "category" | "market" | "locale" => Scope::CatalogWrite,
-        "stock" | "quantity" | "reservation" => Scope::StockRead,
+        "stock" | "quantity" | "reservation" | "order" => Scope::StockRead,
         "job" => Scope::JobsRead,
         _ => Scope::Ops,
     })
@@ -141,7 +147,7 @@ impl Types {
         let all = Self::all().0.into_iter();
         let matches = |pattern: &str, name: &str| match pattern.strip_suffix('*') {
             // An event for almost every sale would flood a receiver that has not asked for it.
-            Some("") => name != QUANTITY_CHANGED,
+            Some("") => name != QUANTITY_CHANGED && !name.starts_with("order."),
             Some(prefix) => prefix.ends_with('.') && name.starts_with(prefix),
             None => pattern == name,
         };

@@ -42,7 +42,7 @@ section! {
     [webhooks.NAME] WebhookSection {
         /// HTTP endpoint, or a broker's exchange, queue or topic. Required.
         url: Option<Destination> = None, Url(&["https://", "http://", "amqp://", "amqps://", "kafka://", "sqs://"]);
-        /// Event types, such as `stock.out` or `product.*`. `*` omits `quantity.changed`, and `feed.gap` is always sent.
+        /// Event types, such as `stock.out` or `product.*`. `*` omits `order.*` and `quantity.changed`, and `feed.gap` is always sent.
         types: Vec<String> = vec!["*".to_owned()], Strings;
         /// Format of the events: CloudEvents, or messages for a Slack-compatible webhook.
         format: EventFormat = EventFormat::CloudEvents, Choice(&["cloudevents", "slack"]);

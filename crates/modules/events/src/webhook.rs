@@ -21,7 +21,7 @@ use stanchion_brokers::{BrokerError, Endpoint, Settings, WebhookClient};
 use stanchion_guard::{Name, Switch};
 use stanchion_http_client::AddressPolicy;
 use stanchion_kernel::{Clock, Timestamp};
-use stanchion_stock::QUANTITY_TOPIC;
+use stanchion_stock::{ORDER_TOPIC, QUANTITY_TOPIC};
 use stanchion_store::{Store, StoreError};
 use stanchion_web::audit::{Action, Entry};
 use stanchion_web::auth::Caller;
@@ -336,8 +336,9 @@ impl Webhook {
             };
             for entry in &page.entries {
                 let is_wanted = self.spec.types.of(&entry.change).is_some();
-                // Quantities are so frequent that they would crowd out the events of a webhook that does not get them.
-                counted += usize::from(is_wanted || entry.change.topic != QUANTITY_TOPIC);
+                // These are so frequent that they would crowd out the events of a webhook that does not get them.
+                let is_frequent = matches!(&*entry.change.topic, QUANTITY_TOPIC | ORDER_TOPIC);
+                counted += usize::from(is_wanted || !is_frequent);
                 if is_wanted {
                     events += u64::from(counted <= COUNTED_CHANGES);
                     oldest.get_or_insert(entry.at);

@@ -42,10 +42,11 @@ impl Shop {
     /// Opens the catalog and the stock.
     ///
     /// # Errors
-    /// If `catalog.product_url` or `media.public_url` is invalid.
+    /// If `catalog.product_url`, `stock.order_url` or `media.public_url` is invalid.
     pub fn open(host: &Host, settings: ShopSettings) -> anyhow::Result<Self> {
         let store = &host.store;
         settings.catalog.check_product_url()?;
+        settings.stock.check_order_url()?;
         let base_url = settings.media.base_url()?;
         let catalog = Catalog::new(store, host.ids.clone()).with_public_url(base_url);
         let stock = StockConfig {

@@ -7,6 +7,7 @@ mod downloads;
 mod imports;
 mod inbox;
 mod managed;
+mod orders;
 mod outages;
 mod proxies;
 mod quantities;

@@ -102,7 +102,8 @@ impl Database {
         Ok(seen)
     }
 
-    fn see(&self, batch: &Batch) -> Seen {
+    /// Reads the values of a batch without locks, at one moment.
+    pub(crate) fn see(&self, batch: &Batch) -> Seen {
         let at = self.time.now();
         let position = self.recorder.position();
         let tables = lock(&self.tables);

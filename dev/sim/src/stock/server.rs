@@ -86,6 +86,7 @@ impl Servers {
     }
 
     /// The stock of a running server.
+    #[cfg(feature = "month")]
     pub(crate) fn stock(&self, number: usize) -> Option<Stock> {
         Some(lock(&self.up)[number].as_ref()?.stock.clone())
     }

@@ -8,6 +8,8 @@ use crate::{StoreError, Tx, TxKind};
 const APPEND_SQLITE: &str = "INSERT INTO stanchion_store_feed (topic, key, version, kind, state, at_us) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
 const APPEND_POSTGRES: &str = "INSERT INTO stanchion_store.feed (topic, key, version, kind, state)
     SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::text[], $5::text[])";
+/// Most writes have one change, and PostgreSQL needs half as many instructions for it without `unnest`.
+const APPEND_ONE_POSTGRES: &str = "INSERT INTO stanchion_store.feed (topic, key, version, kind, state) VALUES ($1, $2, $3, $4, $5)";
 
 /// Appends changes in a transaction of either database, like [`append_sqlite`].
 pub async fn append(tx: &mut Tx, changes: Vec<Change>) -> Result<(), StoreError> {
@@ -47,6 +49,15 @@ pub fn append_sqlite(
 
 /// Returns the statement that appends changes, like [`append_sqlite`]. It belongs behind the writes of its flight.
 pub fn append_postgres(changes: &[Change]) -> PgQuery {
+    if let [change] = changes {
+        return query(APPEND_ONE_POSTGRES)
+            .bind(&*change.topic)
+            .bind(&change.key)
+            .bind(change.version)
+            .bind(change.kind.as_str())
+            .bind(change.state.as_deref())
+            .named("feed_append");
+    }
     let topics: Vec<&str> = changes.iter().map(|change| change.topic.as_ref()).collect();
     let keys: Vec<&str> = changes.iter().map(|change| change.key.as_str()).collect();
     let versions: Vec<i64> = changes.iter().map(|change| change.version).collect();

@@ -97,7 +97,7 @@ impl PostgresLedger {
         Ok(Decision {
             outcomes,
             writes,
-            is_announced: !plan.changes.is_empty(),
+            wakes_consumers: plan.wakes_consumers(),
             needs_latest_commits: has_read_counts || !plan.uncounted.is_empty(),
         })
     }
@@ -106,7 +106,7 @@ impl PostgresLedger {
         let mut tx = self.sales.begin_with_reads().await?;
         let (view, _) = self.views.read(&mut tx, Flight::new(), batch, true).await?;
         let decision = self.decision(view, batch)?;
-        self.commit(tx, decision.writes, decision.is_announced)
+        self.commit(tx, decision.writes, decision.wakes_consumers)
             .await?;
         Ok(decision.outcomes)
     }
@@ -122,18 +122,18 @@ impl PostgresLedger {
         // for this lock.
         let skus = column(&plan.rows, |(_, row)| row.sku.clone());
         read::lock_rows(&skus, None).execute(&mut tx).await?;
-        self.commit(tx, writes, !plan.changes.is_empty()).await
+        self.commit(tx, writes, plan.wakes_consumers()).await
     }
 
-    /// Writes and commits, and wakes the consumers of the change feed if it has grown.
+    /// Writes and commits, and wakes the consumers of the change feed if asked to.
     async fn commit(
         &self,
         tx: PgTransaction,
         writes: Flight,
-        is_announced: bool,
+        wakes_consumers: bool,
     ) -> Result<(), StoreError> {
         tx.commit_with(writes).await?;
-        if is_announced {
+        if wakes_consumers {
             self.store.hint();
         }
         Ok(())
@@ -202,8 +202,8 @@ impl PostgresLedger {
 struct Decision {
     outcomes: Vec<Outcome>,
     writes: Flight,
-    /// Whether the change feed grows.
-    is_announced: bool,
+    /// See [`Plan::wakes_consumers`].
+    wakes_consumers: bool,
     /// Whether it depends on data that can change without a new version of a stock row: a SKU's switch, or the time of its last count.
     needs_latest_commits: bool,
 }

@@ -52,7 +52,7 @@ impl SqliteLedger {
         }
     }
 
-    /// Runs a write, unless another process keeps the file locked. It returns whether it appended to the change feed.
+    /// Runs a write, unless another process keeps the file locked. It returns whether to wake the consumers of the change feed.
     async fn write<T, F>(&self, name: &'static str, write: F) -> Result<T, StoreError>
     where
         T: Send + 'static,
@@ -74,8 +74,8 @@ impl SqliteLedger {
             // The write has begun.
             Err(_) => write.await,
         };
-        let (response, announced) = written?;
-        if announced {
+        let (response, wakes_consumers) = written?;
+        if wakes_consumers {
             self.store.hint();
         }
         Ok(response)
@@ -86,7 +86,7 @@ fn locked() -> StoreError {
     StoreError::Busy("another process holds the write lock of the SQLite file")
 }
 
-/// Decides and writes. Returns the outcomes, and whether the change feed has grown.
+/// Decides and writes. Returns the outcomes, and whether to wake the consumers of the change feed.
 fn decide_on(
     connection: &Connection,
     now: Timestamp,
@@ -97,7 +97,7 @@ fn decide_on(
     let view = read::view(connection, now, batch, uncounted)?;
     let (outcomes, plan) = decide(view, batch);
     write::write(connection, &plan, notes_changed_skus)?;
-    Ok((outcomes, !plan.changes.is_empty()))
+    Ok((outcomes, plan.wakes_consumers()))
 }
 
 #[async_trait]
@@ -118,7 +118,7 @@ impl StockStore for SqliteLedger {
                 return Err(conflict());
             }
             write::write(connection, &plan, notes_changed_skus)?;
-            Ok(((), !plan.changes.is_empty()))
+            Ok(((), plan.wakes_consumers()))
         })
         .await
     }

@@ -10,8 +10,8 @@ use stanchion_store::StoreError;
 
 use super::corrupt;
 use crate::model::{
-    BACKORDER, DEFAULT_LOCATION, HeldLine, Outcome, Refusal, Reservation, StockRow, StoredLine,
-    Units,
+    BACKORDER, DEFAULT_LOCATION, HeldLine, LineTotals, OrderedLine, Outcome, Refusal, Reservation,
+    StockRow, StoredLine, Units,
 };
 
 /// An outcome in the table of keyed requests. Of a new reservation only what an amendment can change is stored, because its own row
@@ -100,6 +100,18 @@ impl Stored {
 pub(super) fn lines(reservation: &Reservation) -> Result<String, StoreError> {
     let lines: Vec<_> = reservation.lines.iter().map(StoredLine::from).collect();
     serde_json::to_string(&lines).map_err(corrupt)
+}
+
+/// The column `ordered_lines` of a reservation.
+pub(super) fn ordered_lines(reservation: &Reservation) -> Option<String> {
+    let lines: Vec<_> = reservation.totals.iter().map(OrderedLine::from).collect();
+    json(&lines)
+}
+
+/// Returns totals that still need [`Reservation::update_totals`].
+pub(super) fn parse_ordered_lines(text: Option<&str>) -> Result<Vec<LineTotals>, StoreError> {
+    let lines: Vec<OrderedLine> = parse_json(text)?;
+    Ok(lines.into_iter().map(LineTotals::from).collect())
 }
 
 /// The column `locations` of a reservation: codes with spaces between them.

@@ -6,7 +6,7 @@ use crate::{
 };
 
 /// Takes back these lines, or everything if there are none.
-async fn unfulfill(
+pub(super) async fn unfulfill(
     subject: &Subject,
     id: Uuid,
     named: &[(&str, i64)],

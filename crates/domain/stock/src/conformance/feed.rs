@@ -2,8 +2,9 @@ use std::time::Duration;
 
 use stanchion_store::feed::{Change, Kind, Start, Tail};
 
-use super::{Subject, reserve, reserve_for};
-use crate::{Configure, RESERVATION_TOPIC, TOPIC};
+use super::corrections::unfulfill;
+use super::{Subject, count, key, move_to, parcel, refusal, reserve, reserve_for};
+use crate::{Configure, Count, Fulfill, ORDER_TOPIC, RESERVATION_TOPIC, Release, TOPIC};
 
 /// The announced changes of a topic.
 pub(super) async fn changes(tail: &mut Tail, topic: &str) -> Vec<Change> {
@@ -90,4 +91,73 @@ pub(super) async fn only_expired_reservations_are_announced(subject: Subject) {
         state: None,
     };
     assert_eq!(announced, [expected]);
+}
+
+/// The announced steps of orders, each with its version.
+async fn order_steps(tail: &mut Tail) -> Vec<String> {
+    let changes = changes(tail, ORDER_TOPIC).await.into_iter();
+    changes
+        .map(|change| format!("{} {}", change.state.expect("a step"), change.version))
+        .collect()
+}
+
+pub(super) async fn each_step_of_an_order_is_announced_once(subject: Subject) {
+    subject.receive("A", 10).await;
+    let mut tail = tail(&subject).await;
+    let id = subject.order(&[("A", 6)]).await;
+    subject.pay(id).await;
+    subject.amend(id, &[("A", 5)]).await;
+    // This changes only the version.
+    subject.amend(id, &[("A", 5)]).await;
+    for name in ["first", "first", "second"] {
+        let shipment = Fulfill {
+            key: key(name, 1),
+            ..parcel(&[("A", 2)])
+        };
+        subject.fulfill(id, shipment).await.expect("shipped");
+    }
+    refusal(subject.fulfill(id, parcel(&[("A", 2)])).await);
+    let corrected = unfulfill(&subject, id, &[("A", 1)]).await;
+    corrected.expect("taken back");
+    let moved = subject.stock.amend(id, move_to(&["default"]), None).await;
+    moved.expect("moved");
+    let returned = subject.take_back(id, &[("A", 1)], None).await;
+    returned.expect("returned");
+    let mut tx = subject.store.begin().await.expect("begun");
+    let released = subject.stock.release(id, Release::default(), Some(&mut tx));
+    released.await.expect("released");
+    tx.rollback().await.expect("rolled back");
+    subject.release(id).await;
+    subject.release(id).await;
+    let expected = [
+        "confirmed 2",
+        "canceled 3",
+        "fulfilled 5",
+        "fulfilled 6",
+        "updated 7",
+        "updated 8",
+        "returned 9",
+        "canceled 10",
+    ];
+    assert_eq!(order_steps(&mut tail).await, expected);
+    subject.sell(&[("A", 1)]).await;
+    assert_eq!(order_steps(&mut tail).await, ["confirmed 2", "fulfilled 2"]);
+}
+
+pub(super) async fn carts_and_imports_are_not_announced_as_orders(subject: Subject) {
+    subject.receive("A", 10).await;
+    let mut tail = tail(&subject).await;
+    let cart = subject.hold(&[("A", 2)]).await.id;
+    subject.amend(cart, &[("A", 1)]).await;
+    subject.release(cart).await;
+    subject.abandon(&[("A", 1)]).await;
+    assert_eq!(subject.stock.expire_due(4).await.expect("ended"), 1);
+    for unshipped in [3, 1, 0] {
+        let import = Count {
+            unshipped: Some(unshipped),
+            ..count("A", Some("default"), 10)
+        };
+        subject.count(import).await;
+    }
+    assert_eq!(changes(&mut tail, ORDER_TOPIC).await, []);
 }

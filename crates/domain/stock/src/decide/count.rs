@@ -170,6 +170,8 @@ impl Decider {
             order.state = State::Released;
         } else {
             order.lines = vec![line];
+            // The file says what is ordered now, and cancels nothing.
+            order.totals.clear();
         }
         if is_new {
             if let Some(row) = self.rows.get_mut(sku).and_then(|slot| slot.now.as_mut()) {

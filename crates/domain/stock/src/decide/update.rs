@@ -6,10 +6,11 @@ use std::time::Duration;
 use stanchion_store::feed::{Change, Kind};
 
 use super::hold::SafetyStock;
-use super::{Decider, Entry, RESERVATION_TOPIC, is_repeatable};
+use super::{Decider, Entry, ORDER_TOPIC, RESERVATION_TOPIC, is_repeatable};
 use crate::command::Step;
 use crate::model::{
-    HeldLine, Line, Lines, MovementKind, Outcome, Refusal, Reservation, Short, State, Units,
+    HeldLine, Line, LineTotals, Lines, MovementKind, Outcome, Refusal, Reservation, Short, State,
+    Units,
 };
 
 impl Decider {
@@ -55,7 +56,17 @@ impl Decider {
             return Err(Refusal::ReservationChanged { reservation });
         }
         match self.all_or_nothing(|decider| decider.take_step(&mut reservation, step)) {
-            Ok(None) => Ok(Outcome::Updated(self.store(reservation))),
+            Ok(None) => {
+                // The step has not updated them yet.
+                let earlier_totals = reservation.totals.clone();
+                // A receiver that writes an unchanged order back must not hear of it again.
+                let has_effect = self.reservations.get(&id) != Some(&reservation);
+                let reservation = self.store(reservation);
+                if has_effect {
+                    self.announce_order(&reservation, &earlier_totals);
+                }
+                Ok(Outcome::Updated(reservation))
+            }
             Ok(Some(undecided)) => Ok(undecided),
             // Without locks, the rows may have been read before the other change, and the reservation after it.
             Err(Refusal::Insufficient { .. }) if has_changed => Ok(Outcome::Stale),
@@ -185,6 +196,7 @@ impl Decider {
         for line in &mut reservation.lines {
             line.count_backordered_bundles();
         }
+        reservation.update_totals();
         if reservation.state == State::Expired {
             self.plan.changes.push(Change {
                 topic: RESERVATION_TOPIC.into(),
@@ -202,6 +214,41 @@ impl Decider {
             None => self.plan.updated.push((expected, reservation.clone())),
         }
         reservation
+    }
+
+    /// Reports what a step has done to an order. A cart that ships is both confirmed and fulfilled.
+    fn announce_order(&mut self, order: &Reservation, earlier: &[LineTotals]) {
+        if order.confirmed_at.is_none() {
+            return;
+        }
+        let has_grown = |units: fn(&LineTotals) -> i64| {
+            order.totals.iter().map(units).sum::<i64>() > earlier.iter().map(units).sum::<i64>()
+        };
+        let mut events: Vec<_> = [
+            ("confirmed", earlier.is_empty()),
+            ("fulfilled", has_grown(|totals| totals.fulfilled)),
+            ("canceled", has_grown(|totals| totals.canceled)),
+            ("returned", has_grown(|totals| totals.returned)),
+        ]
+        .into_iter()
+        .filter_map(|(event, has_happened)| has_happened.then_some(event))
+        .collect();
+        if events.is_empty() {
+            events.push("updated");
+        }
+        for event in events {
+            self.plan.changes.push(Change {
+                topic: ORDER_TOPIC.into(),
+                key: order.id.to_string(),
+                version: order.version,
+                kind: if event == "confirmed" {
+                    Kind::Created
+                } else {
+                    Kind::Updated
+                },
+                state: Some(event.into()),
+            });
+        }
     }
 }
 

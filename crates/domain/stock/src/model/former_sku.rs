@@ -1,6 +1,7 @@
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
-use super::{HeldLine, Reservation};
+use super::{HeldLine, LineTotals, Reservation};
 
 /// A SKU that a product had before it was renamed, or before it was deleted and [restored](crate::Stock::restore).
 ///
@@ -21,24 +22,42 @@ pub struct FormerSku {
 }
 
 impl Reservation {
-    /// The lines and components whose SKUs follow renames. A cart keeps the SKUs with which it was made.
-    pub(crate) fn renamable(&self) -> impl Iterator<Item = &HeldLine> {
+    /// The SKUs that follow renames. A cart keeps the SKUs with which it was made.
+    pub(crate) fn renamable(&self) -> BTreeSet<&str> {
         let lines = self.lines.iter().filter(|_| self.confirmed_at.is_some());
-        lines.flat_map(|line| line.components.iter().chain([line]))
+        lines
+            .flat_map(|line| line.components.iter().chain([line]))
+            .map(|line| line.sku.as_str())
+            .chain(self.totals.iter().map(LineTotals::present_sku))
+            .collect()
     }
 
     /// Replaces former SKUs with the present ones, if the reservation was confirmed.
     pub fn follow_renames(&mut self, former: &[FormerSku]) {
-        if self.confirmed_at.is_some() && !former.is_empty() {
-            follow(&mut self.lines, former);
+        if self.confirmed_at.is_none() || former.is_empty() {
+            return;
         }
+        follow(&mut self.lines, former);
+        for totals in &mut self.totals {
+            if let Some(name) = find(former, totals.present_sku(), totals.epoch) {
+                totals.renamed_to = Some(name.present_sku.clone());
+                totals.epoch = name.present_epoch;
+            }
+        }
+        // Release 0.3 stores a new SKU only in the lines, so they may not have matched their totals until now.
+        self.update_totals();
     }
+}
+
+fn find<'a>(former: &'a [FormerSku], sku: &str, epoch: i64) -> Option<&'a FormerSku> {
+    former
+        .iter()
+        .find(|name| name.epoch == epoch && name.sku == sku)
 }
 
 fn follow(lines: &mut [HeldLine], former: &[FormerSku]) {
     for line in &mut *lines {
-        let is_of_line = |name: &&FormerSku| name.epoch == line.epoch && name.sku == line.sku;
-        if let Some(name) = former.iter().find(is_of_line) {
+        if let Some(name) = find(former, &line.sku, line.epoch) {
             line.sku.clone_from(&name.present_sku);
             line.epoch = name.present_epoch;
         }

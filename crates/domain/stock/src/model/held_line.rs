@@ -171,7 +171,7 @@ pub(crate) struct StoredLine {
     components: Vec<StoredLine>,
 }
 
-fn is_zero(number: &i64) -> bool {
+pub(super) fn is_zero(number: &i64) -> bool {
     *number == 0
 }
 

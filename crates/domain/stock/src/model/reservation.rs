@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use super::{HeldLine, Line, MAX_LINES};
+use super::{HeldLine, Line, LineTotals, MAX_LINES};
 
 /// The state of a reservation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
@@ -93,6 +93,9 @@ pub struct Reservation {
     /// The lines that the confirmation has named, if any. They identify a repeat even after the order was reduced or a SKU has changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub confirmed_lines: Vec<Line>,
+    /// The totals of each line that was confirmed, even if it has been removed since. Carts have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub totals: Vec<LineTotals>,
     /// Time of the reservation, by the database's clock.
     #[schema(value_type = String, format = DateTime)]
     pub created_at: Timestamp,
@@ -128,6 +131,7 @@ impl Reservation {
             locations: Vec::new(),
             lines,
             confirmed_lines: Vec::new(),
+            totals: Vec::new(),
             created_at: now,
             expires_at: now.saturating_add(ttl),
             confirmed_at: None,

@@ -16,6 +16,8 @@ use crate::request::check_reference;
 
 /// Number of rows that a filtered page examines.
 const SCAN: u32 = 1_000;
+/// Number of recent reservations, of unshipped orders and of carts in which a search looks for a part of a reference.
+const SEARCH_WINDOW: u32 = 50_000;
 
 /// A page of a list. A filtered page can be short or empty although more pages follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,6 +54,9 @@ pub struct ReservationFilter {
     pub state: Option<State>,
     /// The reference.
     pub reference: Option<String>,
+    /// A part of the reference, with ASCII letters in any case. It is looked for in the latest 50,000 reservations, unshipped orders and
+    /// carts. An older reservation is found by its whole reference, if that is as given, in lowercase or in uppercase.
+    pub search: Option<String>,
     /// The SKU of a line or of a bundle's component.
     pub sku: Option<String>,
     /// The code of a location that has units of the reservation, or of its `sku` if that is set. With the state [`State::Confirmed`], only
@@ -110,6 +115,8 @@ impl FromStr for ReservationCursor {
 enum Source {
     /// All reservations or those with the reference, newest first.
     Newest,
+    /// The results of a search for this text, newest first.
+    Matching(String),
     /// Held reservations, the latest expiry first.
     Held,
     /// Confirmed reservations, by the time of their confirmation.
@@ -153,7 +160,7 @@ impl Stock {
         Ok(self.engine.backend.former_skus(sku).await?)
     }
 
-    /// Lists up to `limit` reservations, newest first. Three lists without a reference have their own order:
+    /// Lists up to `limit` reservations, newest first. Three lists without a reference or a search have their own order:
     ///
     /// * Confirmed reservations come oldest first, as a warehouse ships them.
     /// * Short ones come newest first, as a merchant cancels them: the orders, and then the carts.
@@ -172,6 +179,7 @@ impl Stock {
         limit: u32,
     ) -> Result<Page<Reservation, ReservationCursor>, StockError> {
         check_reference(filter.reference.as_deref())?;
+        check_reference(filter.search.as_deref())?;
         let former = match &filter.sku {
             Some(sku) => self.former_skus(sku).await?,
             None => Vec::new(),
@@ -224,6 +232,9 @@ impl Stock {
         former: &[FormerSku],
         cursor: Option<ReservationCursor>,
     ) -> Result<Vec<Source>, StockError> {
+        if let Some(text) = &filter.search {
+            return Ok(vec![Source::Matching(text.clone())]);
+        }
         let confirmed = Source::Confirmed {
             is_newest_first: filter.only_short,
         };
@@ -282,6 +293,13 @@ impl Stock {
         let scan = match *source {
             Source::Newest => ReservationScan::Newest {
                 reference: filter.reference.clone(),
+                after: id,
+                limit,
+            },
+            Source::Matching(ref text) => ReservationScan::Matching {
+                text: text.clone(),
+                window: SEARCH_WINDOW,
+                spellings: [text.clone(), text.to_lowercase(), text.to_uppercase()],
                 after: id,
                 limit,
             },
@@ -365,11 +383,12 @@ impl Stock {
 impl ReservationFilter {
     /// Whether every row of a source matches, so that a page has to read no more rows than it shows.
     fn is_served_by(&self, source: &Source) -> bool {
-        let has_state = match source {
+        let is_narrow_enough = match source {
             Source::Newest => self.state.is_none(),
+            Source::Matching(_) => self.state.is_none() && self.reference.is_none(),
             _ => true,
         };
-        has_state
+        is_narrow_enough
             && self.sku.is_none()
             && self.location.is_none()
             && !self.only_short
@@ -396,6 +415,7 @@ impl ReservationFilter {
         // A damaged reservation has no lines, and must still be listed.
         let needs_part = self.sku.is_some() || self.location.is_some();
         self.state.is_none_or(|state| state == found.state)
+            && (self.reference.is_none() || self.reference == found.reference)
             && (!needs_part || !parts.is_empty())
             && (!self.only_imported || found.imported)
             && (!self.only_paid || found.confirmed_at.is_some())

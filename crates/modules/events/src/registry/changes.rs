@@ -44,7 +44,7 @@ pub(crate) struct WebhookInput {
         example = "https://erp.example/hooks/stanchion"
     )]
     url: Option<String>,
-    /// Event types, or patterns such as `product.*`. `*` omits `quantity.changed`, and `feed.gap` is always sent.
+    /// Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`, and `feed.gap` is always sent.
     #[schema(min_items = 1, example = json!(["product.*", "stock.out"]))]
     types: Vec<String>,
     /// Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.

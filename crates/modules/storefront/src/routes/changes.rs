@@ -52,10 +52,12 @@ pub(crate) enum Topic {
     Market,
     /// Locale; the key is its tag. Any text or label in it may have changed.
     Locale,
+    /// Order; the key is the id of its reservation. Its confirmation is `created`. Changes are listed only on request.
+    Order,
 }
 
 impl Topic {
-    const ALL: [(&'static str, Self); 10] = [
+    const ALL: [(&'static str, Self); 11] = [
         (stanchion_catalog::TOPIC, Self::Product),
         (stanchion_stock::TOPIC, Self::Stock),
         (IMAGE_TOPIC, Self::Image),
@@ -66,13 +68,14 @@ impl Topic {
         (stanchion_stock::QUANTITY_TOPIC, Self::Quantity),
         (MARKET_TOPIC, Self::Market),
         (LOCALE_TOPIC, Self::Locale),
+        (stanchion_stock::ORDER_TOPIC, Self::Order),
     ];
 
     /// Checks what a topic needs in addition to the scope of the route. The keys of stock, categories, markets and locales name things
-    /// that shoppers cannot see, whereas ids reveal nothing.
+    /// that shoppers cannot see, and orders show how much the shop sells. Other ids reveal nothing.
     fn authorize(self, caller: &Caller) -> Result<(), Problem> {
         let scope = match self {
-            Self::Stock | Self::Shortage | Self::Quantity => Scope::StockRead,
+            Self::Stock | Self::Shortage | Self::Quantity | Self::Order => Scope::StockRead,
             Self::Category | Self::Market | Self::Locale => Scope::CatalogWrite,
             Self::Job => return caller.require_all_queues(),
             Self::Product | Self::Image | Self::Reservation => return Ok(()),
@@ -149,8 +152,9 @@ pub(crate) struct ChangePage {
 pub(crate) struct ChangesQuery {
     /// `next_cursor` of the previous response, or `now` for a cursor at the newest change
     after: String,
-    /// One or more topics; by default, all that the caller may read, except `quantity`. `stock`, `shortage` and `quantity` also require
-    /// the scope `stock:read`, `category`, `market` and `locale` require `catalog:write`, and `job` requires credentials for all queues.
+    /// One or more topics; by default, all that the caller may read, except `order` and `quantity`. These two, `stock` and `shortage`
+    /// also require the scope `stock:read`. `category`, `market` and `locale` require `catalog:write`, and `job` requires credentials for
+    /// all queues.
     #[serde(default)]
     topic: Vec<Topic>,
     /// Maximum time to wait for a change; default 20. The response can be empty even before this time is over.
@@ -296,15 +300,17 @@ impl Request {
         })
     }
 
-    /// Refuses a topic that the caller may not read, or selects all that it may. `quantity` would flood clients that do not expect it.
+    /// Refuses a topic that the caller may not read, or selects all that it may. Orders and quantities would flood clients that do
+    /// not expect them.
     fn restrict(&mut self, caller: &Caller) -> Result<(), Problem> {
         for topic in &self.topics {
             topic.authorize(caller)?;
         }
         if self.topics.is_empty() {
             self.topics.extend(Topic::ALL.map(|(_, topic)| topic));
-            self.topics
-                .retain(|topic| *topic != Topic::Quantity && topic.authorize(caller).is_ok());
+            self.topics.retain(|topic| {
+                !matches!(topic, Topic::Order | Topic::Quantity) && topic.authorize(caller).is_ok()
+            });
         }
         Ok(())
     }
@@ -359,6 +365,7 @@ fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
         | Topic::Quantity
         | Topic::Job
         | Topic::Reservation
+        | Topic::Order
         | Topic::Category
         | Topic::Market
         | Topic::Locale => None,

@@ -2,10 +2,11 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
+use stanchion_store::Backend;
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
-use super::shop::stock_shop;
+use super::shop::{one_line, stock_shop};
 use crate::shop::Shop;
 use crate::world::{World, merged, product};
 
@@ -18,6 +19,54 @@ on_both_databases! {
     movements_and_reservations_are_listed_newest_first
     several_skus_are_looked_up_at_once
     orders_are_listed_without_carts
+    a_search_finds_parts_of_recent_and_open_references_and_whole_old_ones
+}
+
+async fn a_search_finds_parts_of_recent_and_open_references_and_whole_old_ones(world: World) {
+    let is_sqlite = matches!(world.store.backend(), Backend::Sqlite(_));
+    let shop = stock_shop(world).await;
+    shop.receive("LAMP", 9).await;
+    for (reference, step) in [
+        ("order-1003", Some("fulfill")),
+        ("Order-10031", Some("confirm")),
+        ("cart_1003", None),
+        ("order-1004", Some("confirm")),
+    ] {
+        let body = json!({"lines": one_line("LAMP", 1), "reference": reference});
+        let made = shop
+            .post_once("/v1/reservations", None, body)
+            .created()
+            .await;
+        if let Some(step) = step {
+            let path = format!("/v1/reservations/{}", id_of(&made));
+            shop.settle(&path, step).ok().await;
+        }
+    }
+    let assert_finds = async |query: &str, expected: &[&str]| {
+        let path = format!("/v1/reservations?{query}");
+        let found = shop.list_field(&path, "reference").await;
+        assert_eq!(found, json!(expected), "{query}");
+    };
+    assert_finds("q=1003", &["cart_1003", "Order-10031", "order-1003"]).await;
+    assert_finds("q=ORDER-1003", &["Order-10031", "order-1003"]).await;
+    assert_finds("q=1003&state=confirmed", &["Order-10031"]).await;
+    assert_finds("q=1003&reference=order-1003", &["order-1003"]).await;
+    assert_finds("q=_1", &["cart_1003"]).await;
+    assert_finds("reference=ORDER-1003", &[]).await;
+
+    shop.execute(if is_sqlite {
+        "WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 50000)
+        INSERT INTO stanchion_stock_reservations (id, state, lines, created_at_us, expires_at_us, settled_at_us)
+        SELECT unhex(printf('ee%030d', n)), 'expired', '[{}]', 1, 2, 2 FROM numbers"
+    } else {
+        r#"INSERT INTO stanchion_stock.reservations (id, state, lines, created_at, expires_at, settled_at)
+        SELECT ('ee' || lpad(n::text, 30, '0'))::uuid, 'expired', '[{"sku": "LAMP", "quantity": 1}]',
+            now(), now() + interval '1 hour', now()
+        FROM generate_series(1, 50000) AS n"#
+    })
+    .await;
+    assert_finds("q=1003", &["cart_1003", "Order-10031"]).await;
+    assert_finds("q=ORDER-1003", &["Order-10031", "order-1003"]).await;
 }
 
 /// Checks the SKUs that each query lists.

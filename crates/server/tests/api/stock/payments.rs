@@ -4,6 +4,7 @@
 //! each later moment, and the story must still end in the same way.
 
 mod backend;
+mod refunds;
 
 use futures_util::{StreamExt as _, stream};
 use stanchion_testkit::on_both_databases;

@@ -1,6 +1,7 @@
 //! A shop is upgraded, rolled back and upgraded again while customers keep ordering.
 
 mod new_features;
+mod orders;
 mod translations;
 
 use std::cell::{Cell, RefCell};

@@ -1,7 +1,8 @@
 //! The distribution of calls over SKUs.
 
+use stanchion_sim::Ranks;
+
 use super::cells::Spread;
-use crate::ranks::Ranks;
 
 /// The exponent of Zipf's law.
 const EXPONENT: f64 = 1.01;

@@ -20,6 +20,7 @@ pub(super) fn reservation(action: &Action, line: &Line, at: Timestamp) -> Reserv
         version: 1,
         held_version: None,
         confirmed_lines: Vec::new(),
+        totals: Vec::new(),
         imported: false,
         reference,
         locations: Vec::new(),

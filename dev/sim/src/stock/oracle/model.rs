@@ -155,6 +155,7 @@ impl Model {
                     version: 1,
                     held_version: None,
                     confirmed_lines: Vec::new(),
+                    totals: Vec::new(),
                     imported: false,
                     reference: reference.clone(),
                     locations: locations.clone(),

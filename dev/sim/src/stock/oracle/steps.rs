@@ -2,7 +2,9 @@
 
 use stanchion_kernel::Uuid;
 use stanchion_stock::command::Step;
-use stanchion_stock::{HeldLine, Line, Lines, MovementKind, Refusal, Reservation, Short, State};
+use stanchion_stock::{
+    HeldLine, Line, LineTotals, Lines, MovementKind, Refusal, Reservation, Short, State,
+};
 
 use super::levels::{require_known, require_sellable};
 use super::model::{Decided, Deltas, Model, allowed_locations};
@@ -276,9 +278,38 @@ impl Model {
             after.held_version = Some(before.version);
         }
         after.settled_at = (!after.state.is_open()).then_some(self.now);
+        count_totals(before, &mut after);
         self.book(before, &after, physical, kinds);
         self.reservations.insert(after.id, after.clone());
         after
+    }
+}
+
+/// Adds a step to the totals of an order. The ledger derives them instead.
+fn count_totals(before: &Reservation, after: &mut Reservation) {
+    if before.confirmed_at.is_none() && after.confirmed_at.is_some() {
+        let ordered = |line: &HeldLine| LineTotals {
+            sku: line.sku.clone(),
+            ordered: line.quantity,
+            ..LineTotals::default()
+        };
+        after.totals = after.lines.iter().map(ordered).collect();
+    }
+    let is_canceled = before.state == State::Confirmed && after.state == State::Released;
+    for totals in &mut after.totals {
+        let find = |lines: &[HeldLine]| {
+            let found = lines.iter().find(|line| line.sku == totals.sku);
+            found.cloned().unwrap_or_default()
+        };
+        let old = find(&before.lines);
+        let new = find(&after.lines);
+        if is_canceled {
+            totals.canceled += new.quantity - new.fulfilled;
+        } else if before.state == State::Confirmed {
+            totals.canceled += old.quantity - new.quantity;
+        }
+        totals.fulfilled = new.fulfilled;
+        totals.returned = new.returned;
     }
 }
 

@@ -32,7 +32,7 @@ macro_rules! select_reservations {
     ($rest:literal) => {
         concat!(
             "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations,
-                confirmed_at, held_version, imported, confirmed_lines::text
+                confirmed_at, held_version, imported, confirmed_lines::text, ordered_lines::text
             FROM stanchion_stock.reservations ",
             $rest
         )
@@ -47,10 +47,12 @@ macro_rules! select_by_id {
             $lock,
             ")
             SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations,
-                confirmed_at, held_version, imported, confirmed_lines::text,
+                confirmed_at, held_version, imported, confirmed_lines::text, ordered_lines::text,
                 confirmed_at IS NOT NULL AND EXISTS (
                     SELECT FROM stanchion_stock.former_skus
-                    WHERE sku = ANY (ARRAY(SELECT jsonb_path_query(lines, 'strict $.**.sku', silent => true) #>> '{}'))
+                    WHERE sku = ANY (ARRAY(
+                        SELECT jsonb_path_query(lines || coalesce(ordered_lines, '[]'), 'strict $.**.sku', silent => true) #>> '{}'
+                    ))
                 )
             FROM found"
         )
@@ -72,6 +74,7 @@ pub(super) const PRESENT_SKUS: &str =
 pub(super) const REFERENCED: &str =
     select_reservations!("WHERE reference = $3 AND id < $1 ORDER BY id DESC LIMIT $2");
 pub(super) const NEWEST: &str = select_reservations!("WHERE id < $1 ORDER BY id DESC LIMIT $2");
+pub(super) const MATCHING: &str = include_str!("matching.sql");
 pub(super) const HELD: &str = select_reservations!(
     "WHERE state = 'held' AND (expires_at, id) < ($3, $1) ORDER BY expires_at DESC, id DESC LIMIT $2"
 );
@@ -152,7 +155,7 @@ pub(super) fn reservations(ids: &[Uuid], lock: bool) -> PgQuery<FoundReservation
     query(sql).bind(ids).map(|row| {
         Ok(FoundReservation {
             reservation: reservation(&row)?,
-            has_former_sku: row.try_get(14)?,
+            has_former_sku: row.try_get(15)?,
             read_at: Timestamp::from_datetime(row.try_get(0)?),
         })
     })
@@ -200,6 +203,18 @@ pub(super) async fn scan(
             Some(reference) => range(REFERENCED, after, limit).bind(reference),
             None => range(NEWEST, after, limit),
         },
+        ReservationScan::Matching {
+            text,
+            window,
+            spellings: [first, second, third],
+            after,
+            limit,
+        } => range(MATCHING, after, limit)
+            .bind(text)
+            .bind(i64::from(window))
+            .bind(first)
+            .bind(second)
+            .bind(third),
         ReservationScan::Held { after, limit } => {
             range(HELD, after.1, limit).bind(after.0.to_datetime())
         }
@@ -229,8 +244,11 @@ async fn follow_renames(
     connection: &mut dyn Executor,
     mut found: Vec<Reservation>,
 ) -> Result<Vec<Reservation>, StoreError> {
-    let lines = found.iter().flat_map(Reservation::renamable);
-    let skus: Vec<_> = lines.map(|line| line.sku.clone()).collect();
+    let skus: Vec<_> = found
+        .iter()
+        .flat_map(Reservation::renamable)
+        .map(str::to_owned)
+        .collect();
     if !skus.is_empty() {
         let former = query(PRESENT_SKUS)
             .bind(skus)
@@ -414,7 +432,7 @@ fn with_lines(row: &PgRow, lines: Vec<HeldLine>) -> Result<Reservation, StoreErr
     let state: &str = row.try_get(2)?;
     let settled_at: Option<_> = row.try_get(6)?;
     let confirmed_at: Option<_> = row.try_get(10)?;
-    Ok(Reservation {
+    let mut reservation = Reservation {
         id: row.try_get(1)?,
         state: state.parse().map_err(|()| corrupt(state))?,
         version: row.try_get(7)?,
@@ -428,5 +446,8 @@ fn with_lines(row: &PgRow, lines: Vec<HeldLine>) -> Result<Reservation, StoreErr
         held_version: row.try_get(11)?,
         imported: row.try_get(12)?,
         confirmed_lines: stored::parse_json(row.try_get(13)?)?,
-    })
+        totals: stored::parse_ordered_lines(row.try_get(14)?)?,
+    };
+    reservation.update_totals();
+    Ok(reservation)
 }

@@ -2,9 +2,9 @@ use stanchion_store::query::for_postgres;
 use stanchion_testkit::Postgres as Server;
 
 use super::read::{
-    BUNDLES_OF, DUE, HELD, HELD_UNTIL, HISTORIES, LOCK_RESERVATIONS, LOCK_ROWS, LOCKED, MOVEMENTS,
-    NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, PRESENT_SKUS, REFERENCED, REQUESTS, RESERVATIONS,
-    ROW, ROWS, ROWS_AFTER,
+    BUNDLES_OF, DUE, HELD, HELD_UNTIL, HISTORIES, LOCK_RESERVATIONS, LOCK_ROWS, LOCKED, MATCHING,
+    MOVEMENTS, NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, PRESENT_SKUS, REFERENCED, REQUESTS,
+    RESERVATIONS, ROW, ROWS, ROWS_AFTER,
 };
 use super::take::{NOTE, TAKE};
 use super::view::UNCOUNTED;
@@ -71,6 +71,9 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (RESERVATIONS, "reservations_pkey"),
         (LOCK_RESERVATIONS, "reservations_pkey"),
         (REFERENCED, "reservations_by_reference"),
+        (MATCHING, "reservations_by_reference"),
+        (MATCHING, "Backward using reservations_unshipped"),
+        (MATCHING, "Backward using reservations_due"),
         (REQUESTS, "requests_pkey"),
         (DUE, "reservations_due"),
         (DUE, "(expires_at <= statement_timestamp())"),

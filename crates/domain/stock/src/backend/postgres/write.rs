@@ -145,6 +145,7 @@ fn update_reservations(plan: &Plan) -> Result<PgQuery, StoreError> {
     let rows = column(&plan.updated, |(_, row)| row);
     Ok(with_reservations(UPDATE_RESERVATIONS, &rows)?
         .bind(column(&rows, |row| stored::json(&row.confirmed_lines)))
+        .bind(column(&rows, |row| stored::ordered_lines(row)))
         .bind(column(&plan.updated, |(expected, _)| expected))
         .expect_rows(rows.len(), conflict))
 }

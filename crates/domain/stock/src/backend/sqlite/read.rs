@@ -32,7 +32,7 @@ macro_rules! select_reservations {
     ($rest:literal) => {
         concat!(
             "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations, confirmed_at_us,
-                held_version, imported, confirmed_lines
+                held_version, imported, confirmed_lines, ordered_lines
             FROM stanchion_stock_reservations ",
             $rest
         )
@@ -45,6 +45,7 @@ pub(super) const RESERVATION: &str = select_reservations!("WHERE id = ?1");
 pub(super) const NEWEST: &str = select_reservations!("WHERE id < ?1 ORDER BY id DESC LIMIT ?2");
 pub(super) const REFERENCED: &str =
     select_reservations!("WHERE reference = ?3 AND id < ?1 ORDER BY id DESC LIMIT ?2");
+pub(super) const MATCHING: &str = include_str!("matching.sql");
 pub(super) const HELD: &str = select_reservations!(
     "WHERE state = 'held' AND (expires_at_us, id) < (?3, ?1) ORDER BY expires_at_us DESC, id DESC LIMIT ?2"
 );
@@ -229,6 +230,16 @@ pub(super) fn scan(
             Some(reference) => range(REFERENCED, params![after.as_bytes(), limit, reference]),
             None => range(NEWEST, params![after.as_bytes(), limit]),
         },
+        ReservationScan::Matching {
+            text,
+            window,
+            spellings: [first, second, third],
+            after,
+            limit,
+        } => range(
+            MATCHING,
+            params![after.as_bytes(), limit, text, window, first, second, third],
+        ),
         ReservationScan::Held { after, limit } => range(
             HELD,
             params![after.1.as_bytes(), limit, after.0.as_micros()],
@@ -255,9 +266,9 @@ fn follow_renames(
 ) -> Result<Reservation, StoreError> {
     let sql = query::for_sqlite(former_skus::PRESENT);
     let mut former = Vec::new();
-    for line in found.renamable() {
+    for sku in found.renamable() {
         let mut statement = connection.prepare_cached(sql)?;
-        let names = statement.query_and_then([&line.sku], |row| {
+        let names = statement.query_and_then([sku], |row| {
             former_skus::former_sku(&query::Row::Sqlite(row))
         })?;
         former.extend(names.collect::<Result<Vec<_>, _>>()?);
@@ -378,7 +389,7 @@ fn with_lines(row: &Row<'_>, lines: Vec<HeldLine>) -> Result<Reservation, StoreE
     let state = row.get_ref(1)?.as_str().map_err(corrupt)?;
     let settled_at: Option<i64> = row.get(5)?;
     let confirmed_at: Option<i64> = row.get(9)?;
-    Ok(Reservation {
+    let mut reservation = Reservation {
         id: Uuid::from_bytes(row.get(0)?),
         state: state.parse().map_err(|()| corrupt(state))?,
         version: row.get(6)?,
@@ -392,5 +403,8 @@ fn with_lines(row: &Row<'_>, lines: Vec<HeldLine>) -> Result<Reservation, StoreE
         held_version: row.get(10)?,
         imported: row.get(11)?,
         confirmed_lines: stored::parse_json(text(row, 12)?)?,
-    })
+        totals: stored::parse_ordered_lines(text(row, 13)?)?,
+    };
+    reservation.update_totals();
+    Ok(reservation)
 }

@@ -2,8 +2,8 @@ use stanchion_store::query::for_sqlite;
 use stanchion_testkit::SqliteFile;
 
 use super::read::{
-    DUE, HELD, HISTORY, MOVEMENTS, NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, REFERENCED, REQUEST,
-    RESERVATION, ROW, ROWS_AFTER,
+    DUE, HELD, HISTORY, MATCHING, MOVEMENTS, NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED,
+    REFERENCED, REQUEST, RESERVATION, ROW, ROWS_AFTER,
 };
 use super::write::{CHANGE, UPDATE, UPDATE_DETAILED};
 use super::{AUDIT, PRUNE};
@@ -47,6 +47,12 @@ async fn every_statement_uses_an_index() {
         let sorts = plan.contains("FOR ORDER BY");
         assert!(!sorts, "{sql}\n{plan}");
     }
+    let plan = file.plan(MATCHING);
+    for index in ["unshipped", "due", "by_reference"] {
+        let step = format!("INDEX stanchion_stock_reservations_{index}");
+        assert!(plan.contains(&step), "{plan}");
+    }
+    assert!(!plan.contains("FOR ORDER BY"), "{plan}");
     let plan = file.plan(HISTORY);
     assert!(
         !plan.contains("SCAN stanchion_stock_") && !plan.contains("FOR ORDER BY"),

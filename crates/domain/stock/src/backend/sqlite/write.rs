@@ -32,7 +32,7 @@ const MAKE: &str = "INSERT INTO stanchion_stock_reservations
     VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)";
 pub(super) const CHANGE: &str = "UPDATE stanchion_stock_reservations
     SET state = ?3, lines = ?4, expires_at_us = ?5, settled_at_us = ?6, version = ?7, locations = ?8, confirmed_at_us = ?9,
-        held_version = ?10, confirmed_lines = ?11
+        held_version = ?10, confirmed_lines = ?11, ordered_lines = ?12
     WHERE id = ?1 AND version = ?2";
 const MOVE: &str = "INSERT INTO stanchion_stock_stock_movements
         (sku, version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location, confirmed_delta, limit_delta,
@@ -165,6 +165,7 @@ fn change(connection: &Connection, expected: i64, changed: &Reservation) -> Resu
         changed.confirmed_at.map(Timestamp::as_micros),
         changed.held_version,
         stored::json(&changed.confirmed_lines),
+        stored::ordered_lines(changed),
     ))?;
     if written == 1 {
         Ok(())

@@ -18,8 +18,8 @@ use crate::routes::stock::list::unmatched_location;
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ReservationPage {
     /// Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` the latest expiry, unless
-    /// `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists
-    /// the newest first.
+    /// `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and carts last. With `reference` or `q`, the
+    /// newest always come first.
     items: Vec<Reservation>,
     /// Value of `cursor` for the next page with the same filters; `null` on the last page.
     next_cursor: Option<String>,
@@ -38,6 +38,11 @@ pub(crate) struct ReservationsQuery {
     /// Only reservations with this reference
     #[param(min_length = 1, max_length = 200)]
     reference: Option<String>,
+    /// Only reservations whose reference contains this text, with the letters A to Z in any case. It searches the latest 50,000
+    /// reservations, and as many unshipped orders and carts. An older one is found only by its whole reference, which must be stored as
+    /// given, in lowercase or in uppercase
+    #[param(min_length = 1, max_length = 200)]
+    q: Option<String>,
     /// Only reservations in this state
     state: Option<stanchion_stock::State>,
     /// `true` for only those with unshipped units at a location that is short, or with backorders beyond the limit
@@ -78,6 +83,7 @@ pub(crate) async fn list_reservations(
     let filter = ReservationFilter {
         state: query.state,
         reference: query.reference,
+        search: query.q,
         sku: query.sku.map(normalize_sku),
         location: query.location,
         only_short: only("short", query.short)?,

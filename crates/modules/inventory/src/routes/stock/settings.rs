@@ -35,6 +35,14 @@ pub(crate) struct StockSettings {
     /// Whether some SKUs may still have the previous values. It is ignored in requests.
     #[serde(default)]
     applying: bool,
+    /// Address of an order's page in the shop's own system, with `{reference}` or `{id}` in place of its reservation's; omitted unless
+    /// `stock.order_url` is set. It is ignored in requests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(
+        nullable = false,
+        example = "https://shop.example/admin/orders/{reference}"
+    )]
+    order_url: Option<String>,
 }
 
 /// Get the default low-stock threshold and safety stock
@@ -49,10 +57,12 @@ pub(crate) async fn get_stock_settings(
         .get()
         .await
         .map_err(to_problem)?;
+    let order_url = inventory.shop.settings().stock.order_url.as_ref();
     Ok(Json(StockSettings {
         low_stock: stored.defaults.low_stock,
         safety_stock: Some(stored.defaults.safety_stock).filter(|units| *units > 0),
         applying: !stored.is_applied,
+        order_url: order_url.map(|url| url.reveal().to_owned()),
     }))
 }
 

@@ -1,0 +1,113 @@
+//! What has become of the units of an order.
+//!
+//! A customer pays for three tents and a mug. Support cancels the mug, and the tents get another SKU. The lines of the order now say
+//! nothing about the mug, nor about the SKU under which the shop has recorded the tents' price.
+//!
+//! So we also store the lines as they were ordered, and derive the totals from the difference. Unlike counters, they stay correct when a
+//! server of release 0.3 changes the order. If that release has confirmed it, its present lines are all that we know.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::held_line::is_zero;
+use super::{HeldLine, Reservation, State};
+
+/// What has become of the units of an order's line. For a bundle, it counts whole bundles.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct LineTotals {
+    /// The SKU with which the line was confirmed, even if the product has another one by now.
+    pub sku: String,
+    /// The SKU that the line has now, if the product was renamed.
+    #[serde(skip)]
+    pub renamed_to: Option<String>,
+    /// The [epoch](HeldLine::epoch) that the line has now.
+    #[serde(skip)]
+    pub epoch: i64,
+    /// Number of units that were confirmed.
+    pub ordered: i64,
+    /// Number of units that will not ship, because the order was reduced or released. It never falls.
+    pub canceled: i64,
+    /// Number of shipped units, including returned ones. It falls if a shipment is taken back.
+    pub fulfilled: i64,
+    /// Number of shipped units that came back. It never falls.
+    pub returned: i64,
+}
+
+impl LineTotals {
+    pub(super) fn present_sku(&self) -> &str {
+        self.renamed_to.as_ref().unwrap_or(&self.sku)
+    }
+}
+
+impl Reservation {
+    /// Brings the totals of an order up to date with its lines and its state.
+    pub(crate) fn update_totals(&mut self) {
+        // A list leaves out unreadable lines, which must not look canceled.
+        if self.confirmed_at.is_none() || self.lines.is_empty() {
+            self.totals.clear();
+            return;
+        }
+        if self.totals.is_empty() {
+            let ordered = |line: &HeldLine| LineTotals {
+                sku: line.sku.clone(),
+                epoch: line.epoch,
+                ordered: line.quantity,
+                ..LineTotals::default()
+            };
+            self.totals = self.lines.iter().map(ordered).collect();
+        }
+        // A cart can have one product under both its old and its new SKU, so each line is used only once.
+        let mut lines: Vec<_> = self.lines.iter().collect();
+        let removed = HeldLine::default();
+        for totals in &mut self.totals {
+            let line = lines
+                .iter()
+                .position(|line| line.sku == totals.present_sku() && line.epoch == totals.epoch)
+                .map_or(&removed, |index| lines.remove(index));
+            let kept = if self.state == State::Released {
+                line.fulfilled
+            } else {
+                line.quantity
+            };
+            // An import through release 0.3 can have added units.
+            totals.canceled = totals.ordered.saturating_sub(kept).max(0);
+            totals.fulfilled = line.fulfilled;
+            totals.returned = line.returned;
+        }
+    }
+}
+
+/// An ordered line in the database. Its `sku` and `epoch` follow renames like those of the present lines.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct OrderedLine {
+    sku: String,
+    #[serde(default, skip_serializing_if = "is_zero")]
+    epoch: i64,
+    quantity: i64,
+    /// The SKU at the confirmation, if the product was renamed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ordered_as: Option<String>,
+}
+
+impl From<&LineTotals> for OrderedLine {
+    fn from(totals: &LineTotals) -> Self {
+        Self {
+            sku: totals.present_sku().to_owned(),
+            epoch: totals.epoch,
+            quantity: totals.ordered,
+            ordered_as: totals.renamed_to.is_some().then(|| totals.sku.clone()),
+        }
+    }
+}
+
+impl From<OrderedLine> for LineTotals {
+    fn from(line: OrderedLine) -> Self {
+        Self {
+            renamed_to: line.ordered_as.is_some().then(|| line.sku.clone()),
+            sku: line.ordered_as.unwrap_or(line.sku),
+            epoch: line.epoch,
+            ordered: line.quantity,
+            ..Self::default()
+        }
+    }
+}
