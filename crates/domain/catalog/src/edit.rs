@@ -294,6 +294,7 @@ impl ProductEdit {
             self.check_repairs(product, edits, &stored)?;
             self.remove_variants(product, precondition, &mut input, &mut errors)?;
         }
+        let inherited = current.map(Product::inherited_entries).unwrap_or_default();
         let mut changed = HashMap::new();
         for (edit, stored) in edits.iter().zip(stored) {
             if errors.len() >= MAX_ERRORS {
@@ -304,6 +305,11 @@ impl ProductEdit {
             if let Some(sent) = edit.fields.get("markets") {
                 let found = markets::apply(&mut fields.markets, sent, markets, self.kind, now);
                 errors.extend(found.into_iter().map(|error| error.within(&edit.pointer)));
+            }
+            // A line with an id restores a variant from an export.
+            if stored.is_none() && edit.id.is_none() {
+                let sent = edit.fields.get("markets");
+                markets::inherit(&mut fields.markets, &inherited, sent, self.kind);
             }
             let variant = VariantInput {
                 id: stored.map(|variant| variant.id),

@@ -21,6 +21,7 @@ pub(crate) mod runs;
 pub(crate) mod stock;
 mod translations;
 mod undo;
+pub(crate) mod undone;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,6 +43,7 @@ pub use self::previewed::PreviewedProduct;
 pub use self::reads::{ActionFilter, ActionProgress, ActionView, HistoryEntry};
 pub use self::runs::{MAX_SELECTED, Run, Selection, Task};
 pub use self::stock::{LedgerPosition, StockChange, StockUndo};
+pub use self::undone::Undone;
 use crate::query::fingerprint;
 use crate::row::read_id;
 use crate::sql::statement;

@@ -24,6 +24,7 @@ mod precondition;
 mod prices;
 mod public_url;
 mod query;
+mod raised_price;
 mod read_batcher;
 mod reads;
 mod retention;
@@ -66,6 +67,7 @@ pub use query::{
     DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_LIST_BYTES, MAX_PAGE_BYTES, Page, Sort, VariantQuery,
     sort_key,
 };
+pub use raised_price::RaisedPrice;
 pub use search_misses::{MissCount, SearchMiss};
 pub use synonyms::StoredSynonyms;
 pub use tracking::SkuFacts;

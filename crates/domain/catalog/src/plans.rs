@@ -172,6 +172,8 @@ fn lookups() -> Vec<Case> {
         (&history::reads::CHANGES, vec!["action"], "action_id"),
         (&history::reads::CHANGED_PRODUCTS, vec![], "action_id"),
         (&history::reads::SKIPS, vec![], "action_id"),
+        (&history::undone::UNDOS, vec![], "action_id"),
+        (&history::undone::UNDOS, vec!["product"], "action_id"),
         (&history::runs::COUNT_CHANGED, vec![], "action_id"),
         (&history::runs::UNFINISHED, vec![], "runs_unfinished"),
         (&history::runs::ITEMS, vec![], "action_id"),

@@ -15,7 +15,7 @@ pub use self::entry::{
     Entry, Outcome, RejectionReason, Subject, TranslationInput, translate_labels,
 };
 pub use self::labels::UsedLabels;
-pub use self::list::RowFilter;
+pub use self::list::{RowFilter, TranslationCounts};
 use crate::{Originals, TextField, Texts, html};
 
 const HTML_FIELD: &str = "description_html";

@@ -41,6 +41,8 @@ pub(crate) struct Tree {
     categories: BTreeMap<String, Category>,
     /// Key of the category that each present or old slug leads to.
     slugs: HashMap<String, String>,
+    /// Highest position below each parent.
+    last_positions: HashMap<Option<String>, i64>,
     pub(crate) now: Timestamp,
     /// New and changed categories, which must be written.
     pub(crate) changed: Vec<Category>,
@@ -48,22 +50,29 @@ pub(crate) struct Tree {
     pub(crate) changes: Vec<Change>,
 }
 
-/// Whether a category still has the values that [`Tree::add`] gives it.
+/// Whether a category still has the values that [`Tree::add`] gives it, apart from the position, which depends on its siblings.
 pub(crate) fn is_automatic(category: &Category) -> bool {
     let mut alone = Tree::new(Vec::new(), category.created_at);
-    alone.add(&category.key).is_ok() && alone.get(&category.key) == Some(category)
+    let first = Category {
+        position: 0,
+        ..category.clone()
+    };
+    alone.add(&category.key).is_ok() && alone.get(&category.key) == Some(&first)
 }
 
 impl Tree {
     pub(crate) fn new(all: Vec<Category>, now: Timestamp) -> Self {
         let mut slugs = HashMap::new();
+        let mut last_positions = HashMap::new();
         for category in &all {
+            note_position(&mut last_positions, category);
             for slug in category.old_slugs.iter().chain([&category.slug]) {
                 slugs.insert(slug.clone(), category.key.clone());
             }
         }
         Self {
             slugs,
+            last_positions,
             categories: all
                 .into_iter()
                 .map(|category| (category.key.clone(), category))
@@ -78,7 +87,7 @@ impl Tree {
         self.categories.get(key)
     }
 
-    /// Adds a category of a product with its ancestors, unless it exists.
+    /// Adds a category of a product with its ancestors, unless it exists. Each comes after its siblings in the menu.
     pub(crate) fn add(&mut self, key: &str) -> Result<(), CatalogError> {
         if self.categories.contains_key(key) {
             return Ok(());
@@ -91,12 +100,15 @@ impl Tree {
                 parent = self.categories[wanted].parent.as_deref();
             }
         }
+        let parent = parent.map(str::to_owned);
+        let last = self.last_positions.get(&parent);
+        let position = last.map_or(0, |last| last.saturating_add(1).min(MAX_POSITION));
         self.insert(Category {
             key: key.to_owned(),
             name: name.to_owned(),
             slug: self.free_slug(key),
-            parent: parent.map(str::to_owned),
-            position: 0,
+            parent,
+            position,
             description: String::new(),
             seo_title: None,
             seo_description: None,
@@ -285,6 +297,7 @@ impl Tree {
             previous.old_slugs.retain(|slug| *slug != new.slug);
             self.changed.push(previous.clone());
         }
+        note_position(&mut self.last_positions, &new);
         let old = self.categories.insert(new.key.clone(), new.clone());
         let kind = old.as_ref().map_or(Kind::Created, |_| Kind::Updated);
         let mut change = category_change(&new.key, kind, self.now);
@@ -322,6 +335,11 @@ impl Tree {
         }
         slug
     }
+}
+
+fn note_position(last_positions: &mut HashMap<Option<String>, i64>, category: &Category) {
+    let last = last_positions.entry(category.parent.clone()).or_default();
+    *last = category.position.max(*last);
 }
 
 /// Iterates over the locales in which a category has a name, and those names.

@@ -297,6 +297,7 @@ impl Importer {
         };
         let read = |mut batcher: Batcher| {
             read_blocking(async move {
+                reader.find_markets(batcher.markets())?;
                 for product in &mut reader {
                     batcher.add(product.map_err(io::Error::from)?, None).await?;
                 }

@@ -6,6 +6,7 @@ mod edit;
 mod index;
 mod inventory;
 mod mapping;
+mod markets;
 mod matching;
 mod plain;
 mod planning;
@@ -187,6 +188,13 @@ impl Warnings {
             .entry(kind)
             .and_modify(|warning| warning.count += 1)
             .or_insert_with(|| Warning::new(kind, line, example));
+    }
+
+    /// Replaces the example of a kind, if it has occurred.
+    fn set_example(&mut self, kind: &'static str, example: &str) {
+        if let Some(warning) = self.0.get_mut(kind) {
+            warning.example = values::one_line(example);
+        }
     }
 
     /// Adds the warnings of other rows. The example is the earlier one, because batches end in any order.

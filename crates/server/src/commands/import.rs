@@ -34,6 +34,7 @@ use crate::database;
 #[command(
     after_help = "Example: stanchion import products_export.csv --currency EUR --create\n\
                   Read a supplier's file: stanchion import list.csv --map 'Item no=sku' --map 'Net price=cost'\n\
+                  Add Shopify's prices to a market: stanchion import products_export.csv --map 'Price / Sweden=price:se'\n\
                   Restore an export: stanchion import --replace products.ndjson"
 )]
 pub(crate) struct Arguments {

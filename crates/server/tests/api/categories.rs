@@ -3,7 +3,8 @@ use serde_json::{Value, json};
 use stanchion_testkit::{Fetch as _, Pending as _, eventually, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
-use crate::world::{SOON, World, header};
+use crate::shop::Shop;
+use crate::world::{SOON, World, each, header};
 
 #[tokio::test]
 async fn the_first_product_creates_its_category() {
@@ -19,7 +20,27 @@ async fn the_first_product_creates_its_category() {
     assert_eq!(list().await[0]["key"], "lamps");
 }
 
-on_both_databases! { a_change_of_the_tree_reaches_cached_lists }
+on_both_databases! {
+    a_change_of_the_tree_reaches_cached_lists
+    a_category_that_a_product_creates_comes_last_in_the_menu
+}
+
+async fn a_category_that_a_product_creates_comes_last_in_the_menu(shop: Shop) {
+    shop.send(Method::PUT, "/v1/categories/Shoes", json!({"position": 4}))
+        .created()
+        .await;
+    shop.create("a", json!({"categories": ["Hats/Wool"]})).await;
+    shop.import(
+        r#"{"sku": "b", "name": "Cap", "regular_price": 1, "categories": ["Bags", "Hats/Caps"]}"#,
+    )
+    .await;
+    let tree = &shop.get("/v1/categories").await["items"];
+    assert_eq!(
+        each(tree, "/key"),
+        json!(["Bags", "Hats", "Hats/Caps", "Hats/Wool", "Shoes"])
+    );
+    assert_eq!(each(tree, "/position"), json!([6, 5, 1, 0, 4]));
+}
 
 async fn a_change_of_the_tree_reaches_cached_lists(world: World) {
     let writer = world.key(&[Scope::CatalogWrite]).await;

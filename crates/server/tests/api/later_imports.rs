@@ -11,6 +11,7 @@ use stanchion_stock::Adjust;
 use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
+use crate::markets::put_market;
 use crate::shop::Shop;
 use crate::world::BULK_TIMEOUT;
 
@@ -21,6 +22,7 @@ on_both_databases! {
     only_a_file_with_dates_changes_a_sale_with_dates
     columns_are_read_as_stated_and_no_amount_is_dropped
     only_complete_files_withdraw_what_they_lack
+    shopifys_market_columns_reach_the_markets_that_they_are_mapped_to
     a_form_is_imported_whole_or_not_at_all
     every_export_preserves_sales_and_costs
     a_copy_in_another_batch_leaves_the_sku_to_the_original
@@ -287,6 +289,19 @@ async fn columns_are_read_as_stated_and_no_amount_is_dropped(shop: Shop) {
 
 async fn only_complete_files_withdraw_what_they_lack(shop: Shop) {
     run_cases(&shop, include_str!("later_imports/complete.txt")).await;
+}
+
+async fn shopifys_market_columns_reach_the_markets_that_they_are_mapped_to(shop: Shop) {
+    import(&shop, "currency=EUR", "sku,name,price\nA,Lamp,9").await;
+    for (key, currency, rate) in [
+        ("se", "SEK", "11"),
+        ("jp", "JPY", "160"),
+        ("kw", "KWD", "0.3"),
+    ] {
+        let fields = json!({"currency": currency, "rate": rate, "follows_sales": true});
+        put_market(&shop, key, fields).await;
+    }
+    run_cases(&shop, include_str!("later_imports/markets.txt")).await;
 }
 
 async fn a_form_is_imported_whole_or_not_at_all(shop: Shop) {

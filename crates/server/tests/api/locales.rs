@@ -7,6 +7,7 @@ mod privacy;
 mod random_edits;
 mod search;
 mod settings;
+mod shopify;
 mod translators;
 mod words;
 

@@ -30,7 +30,7 @@ const STRICT: [&str; 7] = [
 
 /// Fields that responses have gained since 0.2.0, which that release accepts or which a client gets only on request, or after
 /// setting them.
-const HARMLESS_TO_0_2: [(&str, &str); 19] = [
+const HARMLESS_TO_0_2: [(&str, &str); 20] = [
     ("/v1/categories/{key}", "/locale"),
     ("/v1/categories/{key}", "/rule"),
     ("/v1/categories/{key}", "/translations"),
@@ -45,6 +45,7 @@ const HARMLESS_TO_0_2: [(&str, &str); 19] = [
     ("/v1/products/{product}", "/variants/*/market"),
     ("/v1/products/{product}", "/variants/*/markets"),
     ("/v1/shop", "/product_url"),
+    ("/v1/stock-settings", "/order_url"),
     ("/v1/stock-settings", "/safety_stock"),
     ("/v1/variants/{id}", "/locale"),
     ("/v1/variants/{id}", "/lowest_prior_price"),

@@ -50,6 +50,24 @@ pub(super) fn apply(
     errors
 }
 
+/// Gives a new variant the `inherited` exclusions, unless `sent` decides on them. A price that is merged into an entry does not. An entry
+/// that replaces the stored one does, or repeating the request would have another result.
+pub(super) fn inherit(
+    entries: &mut MarketEntries,
+    inherited: &MarketEntries,
+    sent: Option<&Value>,
+    kind: EditKind,
+) {
+    for key in inherited.keys() {
+        let is_stated = sent.and_then(|sent| sent.get(key)).is_some_and(|entry| {
+            !kind.merges() || entry.is_null() || entry.get("enabled").is_some()
+        });
+        if !is_stated {
+            entries.entry(key.clone()).or_default().enabled = false;
+        }
+    }
+}
+
 /// Returns one entry after the edit; the default if it is removed.
 fn read_entry(
     stored: Option<MarketEntry>,

@@ -6,8 +6,10 @@ use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use super::{CatalogChange, ChangeKind, FieldDiff, Planned, SkippedChange, Step, Task};
-use crate::{Market, Markets, PriceRange, Product, ShopPrice, VariantFields, Write};
+use super::{
+    CatalogChange, ChangeKind, FieldDiff, OperationType, Planned, SkippedChange, Step, Task,
+};
+use crate::{Market, Markets, PriceRange, Product, RaisedPrice, VariantFields, Write};
 
 /// Largest number of different fields, and of skips, in a row.
 const MAX_LINES: usize = 20;
@@ -35,6 +37,10 @@ pub struct PreviewedProduct {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     after: Option<PreviewedPrices>,
+    /// For `start_sale`: the first price that would rise at once, in the shop or in any market.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    raised_price: Option<RaisedPrice>,
     /// The first 20 different fields that an update changes, or that an undo changes in the stock.
     fields: Vec<PreviewedField>,
     /// The first 20 skipped changes.
@@ -86,8 +92,29 @@ impl Planned {
             kind: change.as_ref().map(|change| change.subject.kind),
             before,
             after,
+            raised_price: self.raised_price(task, markets, now),
             fields: change.map(summarize).unwrap_or_default(),
             skips: self.skips.iter().take(MAX_LINES).cloned().collect(),
+        }
+    }
+
+    /// Returns the first price that rises `now`, if `task` starts a sale.
+    pub fn raised_price(
+        &self,
+        task: &Task,
+        markets: &Markets,
+        now: Timestamp,
+    ) -> Option<RaisedPrice> {
+        match &self.step {
+            Some(Step::Write { current, write })
+                if task.operation.kind == OperationType::StartSale =>
+            {
+                write
+                    .variants
+                    .iter()
+                    .find_map(|variant| variant.raised_price(markets, current.currency(), now))
+            }
+            _ => None,
         }
     }
 }
@@ -112,23 +139,10 @@ fn prices<'a>(
     market: Option<&Market>,
     at: Timestamp,
 ) -> Option<PreviewedPrices> {
-    let price = |variant: &VariantFields| {
-        let regular_price = variant.regular_price;
-        let Some(market) = market else {
-            return Some((variant.amount_at(at), regular_price));
-        };
-        let shop = ShopPrice {
-            regular_price,
-            sale: variant
-                .sale
-                .filter(|sale| sale.is_in_effect(regular_price, at)),
-            currency: shop_currency,
-        };
-        let own = variant.markets.get(&market.key).copied();
-        let price = market.fields.price(shop, own.unwrap_or_default().at(at))?;
-        Some((price.amount(), price.regular_price))
-    };
-    let (paid, regular): (Vec<i64>, Vec<i64>) = variants.filter_map(price).unzip();
+    let (paid, regular): (Vec<i64>, Vec<i64>) = variants
+        .filter_map(|variant| variant.price_in(market, shop_currency, at))
+        .map(|price| (price.amount(), price.regular_price))
+        .unzip();
     let currency = market.map_or(shop_currency, |market| &market.fields.currency);
     let range = |amounts: &[i64]| {
         let min = *amounts.iter().min()?;

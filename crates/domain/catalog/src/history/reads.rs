@@ -12,8 +12,8 @@ use super::diff::Diff;
 use super::runs::{FINISHED, read_task};
 use super::stock::RecordedStock;
 use super::{
-    Action, ActionKind, BulkOperation, CatalogChange, ChangeSubject, SkippedChange, read_kind,
-    successor,
+    Action, ActionKind, BulkOperation, CatalogChange, ChangeSubject, SkippedChange, Undone,
+    read_kind, successor,
 };
 use crate::row::read_id;
 use crate::sql::{json, statement};
@@ -22,7 +22,7 @@ use crate::{Catalog, CatalogError, Page};
 /// Size after which a page ends. One change can be much larger than a typical page, so a number of rows is not enough of a bound.
 pub(super) const PAGE_BYTES: i64 = 256 << 10;
 /// Number at which an action's changes are no longer counted.
-const MAX_COUNTED: i64 = 10_000;
+pub(super) const MAX_COUNTED: i64 = 10_000;
 /// Fingerprint for the cursors of actions.
 const ACTION_LIST: &[u8; 16] = b"history: actions";
 
@@ -60,6 +60,10 @@ pub struct ActionView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub example: Option<ChangeSubject>,
+    /// For an edit that has updated `example`, the names of the changed fields, as in a `FieldDiff`. Missing if their old and new values
+    /// exceed 64 KiB.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub example_fields: BTreeSet<String>,
     /// The operation of a bulk change or an undo; missing if only a later release knows it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -68,6 +72,10 @@ pub struct ActionView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub progress: Option<ActionProgress>,
+    /// Set if it has been undone, as a whole or in part.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub undone: Option<Undone>,
 }
 
 /// The progress of a bulk change or an undo, in products.
@@ -101,6 +109,10 @@ pub struct HistoryEntry {
     /// Time of the change.
     #[schema(value_type = String, format = DateTime)]
     pub changed_at: Timestamp,
+    /// In a product's history, set if its action has been undone for that product.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub undone: Option<Undone>,
     /// The change.
     #[serde(flatten)]
     pub change: CatalogChange,
@@ -137,6 +149,7 @@ impl Catalog {
     pub async fn action(&self, id: Uuid) -> Result<ActionView, CatalogError> {
         let query = ACTIONS.query_with(&["one"]).bind(id);
         let mut found = query.read(&self.store, ActionView::read).await?;
+        self.mark_undone_actions(&mut found).await?;
         found.pop().ok_or(CatalogError::NotFound)
     }
 
@@ -159,6 +172,7 @@ impl Catalog {
         let mut items = query.read(&self.store, ActionView::read).await?;
         let has_more = items.len() > limit as usize;
         items.truncate(limit as usize);
+        self.mark_undone_actions(&mut items).await?;
         let last = items.last().filter(|_| has_more);
         let next_cursor = last.map(|action| self.cursors.write(ACTION_LIST, &action.id));
         Ok(Page { items, next_cursor })
@@ -181,10 +195,11 @@ impl Catalog {
         let (changes, has_more) = first_rows(query.read(&self.store, read_change).await?, limit);
         let last = changes.last().filter(|_| has_more);
         let next_cursor = last.map(|change| self.cursors.write(id.as_bytes(), &change.version));
-        let items = changes
+        let mut items: Vec<_> = changes
             .into_iter()
             .filter_map(Recorded::into_entry)
             .collect();
+        self.mark_undone_entries(id, &mut items).await?;
         Ok(Page { items, next_cursor })
     }
 
@@ -307,6 +322,7 @@ impl ActionView {
             Some(id) => Some(ChangeSubject::updated(id, row.lossy_text("stock_name")?)),
             None => None,
         };
+        let diff = read_diff(row)?;
         Ok(Self {
             id: row.get("id")?,
             kind: read_kind(row, "action_kind")?,
@@ -316,8 +332,10 @@ impl ActionView {
             change_count: MAX_COUNTED.min(change_count + row.get::<i64>("stock_count")?),
             changes_stock: stock_product.is_some(),
             example,
+            example_fields: diff.fields.into_iter().map(|diff| diff.field).collect(),
             operation: read_task(row)?.map(|task| task.operation),
             progress,
+            undone: None,
         })
     }
 
@@ -333,6 +351,7 @@ impl ActionView {
                 author_id: self.author_id.clone(),
                 author_name: self.author_name.clone(),
                 changed_at: self.created_at,
+                undone: None,
                 change: CatalogChange {
                     subject: ChangeSubject::updated(id, recorded.name),
                     fields: Vec::new(),
@@ -354,6 +373,7 @@ impl Recorded {
             author_id: action.author.id,
             author_name: action.author.name,
             changed_at: self.changed_at,
+            undone: None,
             change: CatalogChange {
                 subject: self.subject,
                 fields: self.diff.fields,
@@ -424,13 +444,17 @@ fn read_subject(row: &Row<'_>) -> Result<ChangeSubject, StoreError> {
     })
 }
 
+fn read_diff(row: &Row<'_>) -> Result<Diff, StoreError> {
+    Ok(serde_json::from_str(&row.lossy_text("diff")?).unwrap_or_default())
+}
+
 pub(super) fn read_change(row: &Row<'_>) -> Result<Counted<Recorded>, StoreError> {
     let has_action = row.get::<Option<String>>("action_kind")?.is_some();
     let change = Recorded {
         id: row.get("product_id")?,
         subject: read_subject(row)?,
         version: row.get("version")?,
-        diff: serde_json::from_str(&row.lossy_text("diff")?).unwrap_or_default(),
+        diff: read_diff(row)?,
         action_id: row.get("action_id")?,
         action: has_action.then(|| read_action(row)).transpose()?,
         changed_at: row.time("changed_at")?,

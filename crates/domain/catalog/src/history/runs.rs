@@ -84,7 +84,7 @@ pub struct Task {
     pub(super) operation: BulkOperation,
     pub(super) unchanged_since: Option<Timestamp>,
     /// The action whose products it concerns, if the author has selected none.
-    products_of: Option<Uuid>,
+    pub(super) products_of: Option<Uuid>,
 }
 
 /// A valid task with its products.

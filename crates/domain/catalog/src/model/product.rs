@@ -12,8 +12,8 @@ use super::limits::{
     MAX_CATEGORY, MAX_NAME, MAX_OPTIONS, MAX_PRODUCT_CATEGORIES, MAX_SEO_DESCRIPTION,
 };
 use super::{
-    Attributes, FieldError, Image, Private, ProductOption, Translations, Variant, check_line,
-    is_slug, reject,
+    Attributes, FieldError, Image, MarketEntries, MarketEntry, Private, ProductOption,
+    Translations, Variant, check_line, is_slug, reject,
 };
 
 /// What an importer remembers about the source of a product or a variant, such as its id in the old shop. Clients never see it.
@@ -163,6 +163,28 @@ impl Product {
     pub fn currency(&self) -> &str {
         let first = self.variants.first();
         first.map_or("", |variant| &variant.price.currency)
+    }
+
+    /// Returns the entries with which a new variant starts: an exclusion from each market that all variants are excluded from. Adding a
+    /// size would otherwise put a withdrawn product back on sale there.
+    pub fn inherited_entries(&self) -> MarketEntries {
+        let is_withdrawn = |key: &&String| {
+            self.variants.iter().all(|variant| {
+                let entry = variant.fields.markets.get(*key);
+                entry.is_some_and(|entry| !entry.enabled)
+            })
+        };
+        let exclusion = MarketEntry {
+            enabled: false,
+            ..MarketEntry::default()
+        };
+        self.variants
+            .iter()
+            .take(1)
+            .flat_map(|first| first.fields.markets.keys())
+            .filter(is_withdrawn)
+            .map(|key| (key.clone(), exclusion))
+            .collect()
     }
 
     /// Finds a variant by its id.

@@ -9,9 +9,9 @@ use super::limits::{
 };
 use super::price::{amount_at, check_amount};
 use super::{
-    ATTRIBUTE_NAME_RULE, Attributes, FieldError, Image, MarketEntries, MarketEntry, OptionValues,
-    Origin, Price, Private, ProductLink, Revision, Sale, Status, barcode, check_line, check_text,
-    is_attribute_name, normalize_sku, reject,
+    ATTRIBUTE_NAME_RULE, Attributes, FieldError, Image, Market, MarketEntries, MarketEntry,
+    MarketPrice, OptionValues, Origin, Price, Private, ProductLink, Revision, Sale, ShopPrice,
+    Status, barcode, check_line, check_text, is_attribute_name, normalize_sku, reject,
 };
 
 /// A stored variant. It has private data, so responses use a [`VariantView`](crate::VariantView).
@@ -236,6 +236,33 @@ impl VariantFields {
     /// Returns the amount that a shopper pays at a time, in minor units.
     pub fn amount_at(&self, now: Timestamp) -> i64 {
         amount_at(self.regular_price, self.sale, now)
+    }
+
+    /// Finds the price at a time in a market, or else in the shop; `None` if it has no price in that market or is excluded from it.
+    pub(crate) fn price_in(
+        &self,
+        market: Option<&Market>,
+        shop_currency: &str,
+        at: Timestamp,
+    ) -> Option<MarketPrice> {
+        let regular_price = self.regular_price;
+        let sale = self
+            .sale
+            .filter(|sale| sale.is_in_effect(regular_price, at));
+        let Some(market) = market else {
+            return Some(MarketPrice {
+                regular_price,
+                sale,
+                is_own_sale: false,
+            });
+        };
+        let shop = ShopPrice {
+            regular_price,
+            sale,
+            currency: shop_currency,
+        };
+        let own = self.markets.get(&market.key).copied().unwrap_or_default();
+        market.fields.price(shop, own.at(at))
     }
 
     pub(crate) fn price_at(&self, now: Timestamp, currency: String) -> Price {

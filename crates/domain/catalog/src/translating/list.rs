@@ -5,6 +5,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
+use utoipa::ToSchema;
 
 use super::labels::LabelId;
 use super::{
@@ -36,6 +37,23 @@ pub struct RowFilter {
     pub types: Vec<RowType>,
     /// Their states; empty for all.
     pub states: Vec<TranslationState>,
+    /// A part of their title, original or translation, in any case.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub search: Option<String>,
+    /// Whether to count the rows instead of listing them.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub only_counts: bool,
+}
+
+/// The number of texts in each state.
+#[derive(Clone, Copy, Debug, Default, Serialize, ToSchema)]
+pub struct TranslationCounts {
+    /// Texts without a translation.
+    pub missing: u32,
+    /// Texts whose original has changed.
+    pub outdated: u32,
+    /// Texts that need no translator.
+    pub current: u32,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -50,9 +68,12 @@ struct Cursor {
 struct PageBuilder<'a> {
     filter: &'a RowFilter,
     locale: &'a Locale,
+    /// The filter's search in lowercase.
+    search: Option<String>,
     limit: usize,
     cursor: Cursor,
     items: Vec<TranslationRow>,
+    counts: TranslationCounts,
     bytes: usize,
 }
 
@@ -67,7 +88,7 @@ enum Next {
 }
 
 impl Catalog {
-    /// Lists up to `limit` rows. It reads a bounded number of products, so even an empty page can have a successor.
+    /// Lists up to `limit` rows, or counts rows. It reads a bounded number of products, so even an empty page can have a successor.
     ///
     /// # Errors
     /// [`CatalogError::InvalidQuery`] for an unknown locale, or [`CatalogError::InvalidCursor`].
@@ -77,7 +98,7 @@ impl Catalog {
         filter: &RowFilter,
         cursor: Option<&str>,
         limit: u32,
-    ) -> Result<Page<TranslationRow>, CatalogError> {
+    ) -> Result<(Page<TranslationRow>, TranslationCounts), CatalogError> {
         let locales = self.locales().await?;
         let locale = locales.get(filter.locale.as_str()).ok_or_else(|| {
             CatalogError::InvalidQuery(format!(
@@ -96,16 +117,19 @@ impl Catalog {
         let mut page = PageBuilder {
             filter,
             locale,
+            search: filter.search.as_deref().map(str::to_lowercase),
             limit: limit as usize,
             cursor,
             items: Vec::new(),
+            counts: TranslationCounts::default(),
             bytes: 0,
         };
         let has_more = page.fill(self, used_labels).await?;
-        Ok(Page {
+        let rows = Page {
             next_cursor: has_more.then(|| self.cursors.write(&fingerprint, &page.cursor)),
             items: page.items,
-        })
+        };
+        Ok((rows, page.counts))
     }
 }
 
@@ -198,7 +222,12 @@ impl PageBuilder<'_> {
                 Some(_) if outdated.contains(&field) => TranslationState::Outdated,
                 Some(_) => TranslationState::Current,
             };
-            if self.wants((id, index), state) {
+            let texts = [
+                originals.name,
+                original,
+                current.as_deref().unwrap_or_default(),
+            ];
+            if self.examine((id, index), state, texts) {
                 let row = TranslationRow {
                     kind: self.cursor.kind,
                     id: id.to_owned(),
@@ -236,7 +265,12 @@ impl PageBuilder<'_> {
                 None => (name.clone(), labels.name_label(&name)),
             };
             let state = current.map_or(TranslationState::Missing, |_| TranslationState::Current);
-            if !self.wants((&key, 0), state) {
+            let texts = [
+                &*name,
+                value.as_deref().unwrap_or_default(),
+                current.unwrap_or_default(),
+            ];
+            if !self.examine((&key, 0), state, texts) {
                 continue;
             }
             let row = TranslationRow {
@@ -257,9 +291,31 @@ impl PageBuilder<'_> {
         Next::Type
     }
 
-    fn wants(&self, position: (&str, usize), state: TranslationState) -> bool {
+    /// Returns whether a row with these texts belongs on the page. If the page only has counts, it counts the row instead.
+    fn examine(
+        &mut self,
+        position: (&str, usize),
+        state: TranslationState,
+        texts: [&str; 3],
+    ) -> bool {
         let (key, index) = &self.cursor.from;
-        position >= (key.as_str(), *index) && accepts(&self.filter.states, &state)
+        let is_found = |search: &String| {
+            texts
+                .iter()
+                .any(|text| text.to_lowercase().contains(search))
+        };
+        let matches = position >= (key.as_str(), *index)
+            && accepts(&self.filter.states, &state)
+            && self.search.as_ref().is_none_or(is_found);
+        if !matches || !self.filter.only_counts {
+            return matches;
+        }
+        match state {
+            TranslationState::Missing => self.counts.missing += 1,
+            TranslationState::Outdated => self.counts.outdated += 1,
+            TranslationState::Current => self.counts.current += 1,
+        }
+        false
     }
 
     /// Adds a row. If the page is full, the row starts the next one instead.

@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::io;
 use std::sync::Arc;
 
+use stanchion_catalog::Markets;
 use stanchion_kernel::Uuid;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
@@ -83,6 +84,11 @@ impl Batcher {
         let (out, parsed) = mpsc::channel(QUEUE);
         let batch = Batch::default();
         (Self { run, batch, out }, parsed)
+    }
+
+    /// The shop's markets at the start of the import.
+    pub(crate) fn markets(&self) -> &Markets {
+        &self.run.markets
     }
 
     /// Checks that the import can continue.

@@ -93,12 +93,16 @@ impl<'a> PriceList<'a> {
             .map_or(self.shop_currency, |market| &market.fields.currency)
     }
 
-    /// Names a variant in a warning.
-    fn label(self, sku: &str) -> String {
-        match self.market {
-            Some(market) => format!("{sku} in {}", market.key),
-            None => sku.to_owned(),
-        }
+    fn key(self) -> Option<&'a str> {
+        self.market.map(|market| market.key.as_str())
+    }
+}
+
+/// Names a variant in a warning.
+fn label(sku: &str, market: Option<&str>) -> String {
+    match market {
+        Some(key) => format!("{sku} in {key}"),
+        None => sku.to_owned(),
     }
 }
 
@@ -127,6 +131,9 @@ pub fn surprising_prices(
     for (line, kind, example) in find(Some(current), write, &[], markets, is_bulk_jump, now) {
         let message = match kind {
             "price_jump" => "A price would more than double, or fall by more than half.",
+            "raised_price" => {
+                "Shoppers would pay more at once, because the new sale replaces a running one."
+            }
             "zero_price" => "A published product would be free.",
             "removed_sale" => "A sale with dates would be removed, or lose its dates.",
             _ => continue,
@@ -163,12 +170,12 @@ pub fn kept_sales(
                 && old.sale == Some(sale)
                 && !has_ended(&sale, now)
                 && old.regular_price != new.regular_price
-                && (is_later(variant.id, list.market.map(|market| market.key.as_str()))
+                && (is_later(variant.id, list.key())
                     || becomes_too_cheap(sale.price, old.regular_price, new.regular_price))
             {
                 warnings.push(Warning {
                     message: message.to_owned(),
-                    ..Warning::new("kept_sale", 0, &list.label(&variant.fields.sku))
+                    ..Warning::new("kept_sale", 0, &label(&variant.fields.sku, list.key()))
                 });
                 break;
             }
@@ -239,7 +246,7 @@ pub(super) fn find(
         let mut kinds = Vec::new();
         for list in PriceList::all_of(before, fields, markets, code) {
             let old = before.and_then(|before| list.offer(before, old_status));
-            let label = list.label(&fields.sku);
+            let label = label(&fields.sku, list.key());
             let findings = match list.offer(fields, status) {
                 Some(new) => compare(old, new, &label, list.currency(), is_jump, now),
                 None if old.is_some_and(|old| old.enabled) => vec![("removed_price", label)],
@@ -251,6 +258,18 @@ pub(super) fn find(
                     found.push((line.unwrap_or(first_line), kind, example));
                 }
             }
+        }
+    }
+    for variant in &write.variants {
+        if let Some(raised) = variant.raised_price(markets, code, now) {
+            let line = lines.get(&Some(&*raised.sku)).copied();
+            let example = format!(
+                "{}: {} to {}",
+                label(&raised.sku, raised.market.as_deref()),
+                raised.before.decimal,
+                raised.after.decimal
+            );
+            found.push((line.unwrap_or(first_line), "raised_price", example));
         }
     }
     found

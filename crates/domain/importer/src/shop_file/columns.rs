@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use super::mapping::{
     Column, IGNORE, Mapping, likely_field, names_regular_price, propose, resembled_amount,
 };
+use super::markets::MarketField;
 use super::unread::Unread;
 use super::{Format, ShopFileError, sheet};
 
@@ -94,6 +95,10 @@ pub(super) struct Columns {
     pub fields: BTreeMap<(&'static str, u32), usize>,
     /// Metafields: the column, the name of the attribute, and its kind.
     pub custom: Vec<(usize, String, Custom)>,
+    /// Shopify's market columns that the user has mapped, by their meaning and the market's key.
+    pub markets: BTreeMap<(MarketField, String), usize>,
+    /// The other columns whose headers are those of a market.
+    pub unmapped_markets: Vec<(usize, MarketField)>,
     /// What is known about each column that is not read.
     pub unread: Vec<Option<Unread>>,
     pub milligrams_per_unit: i128,
@@ -280,17 +285,39 @@ impl Columns {
             Format::WooCommerce if self.has(&["summary"]) != self.has(&["description"]) => {
                 "the file has only a part of WooCommerce's description: add both `Short description` and `Description`, or neither; if it has both, give them these headers"
             }
-            _ => {
-                let mut unused = (0..self.headers.len()).filter(|at| !self.is_used(*at));
-                let field = unused
-                    .find_map(|at| self.stated[at].as_ref().filter(|field| *field != IGNORE))?;
-                return Some(format!(
-                    "a column of a {:?} file cannot be mapped to `{field}`: choose another field, or the format `stanchion`",
-                    self.format
-                ));
-            }
+            _ => return self.unusable_mapping(),
         };
         Some(reason.to_owned())
+    }
+
+    /// Explains why a mapped column would not be read.
+    fn unusable_mapping(&self) -> Option<String> {
+        let mut markets = self.markets.keys();
+        let lacks_price = |(field, key): &&(MarketField, String)| {
+            *field == MarketField::CompareAt && !self.is_stated(&format!("price:{key}"))
+        };
+        if let Some((_, key)) = markets.find(lacks_price) {
+            return Some(format!(
+                "a compare-at price needs its market's price: map another column to `price:{key}`"
+            ));
+        }
+        let mut unused = (0..self.headers.len()).filter(|at| !self.is_used(*at));
+        let field =
+            unused.find_map(|at| self.stated[at].as_ref().filter(|field| *field != IGNORE))?;
+        let advice = match (self.format, field.split_once(':')) {
+            (Format::Stanchion, Some((_, key))) => {
+                format!("choose `regular_price:{key}` or `sale_price:{key}`")
+            }
+            (Format::Shopify, _) if sheet::market_column(field).is_some() => {
+                "choose `price:KEY`, `compare_at:KEY` or `enabled:KEY` with the market's key"
+                    .to_owned()
+            }
+            _ => "choose another field, or the format `stanchion`".to_owned(),
+        };
+        Some(format!(
+            "a column of a {:?} file cannot be mapped to `{field}`: {advice}",
+            self.format
+        ))
     }
 
     pub(super) fn refusal(&self, reason: String) -> ShopFileError {
@@ -351,7 +378,10 @@ impl Columns {
 
     /// Whether the file has a field that the variants of a product share, besides the name.
     fn has_product_fields(&self) -> bool {
-        !self.custom.is_empty() || PRODUCT.split(' ').any(|field| self.has(&[field]))
+        let mut of_markets = self.markets.keys();
+        !self.custom.is_empty()
+            || of_markets.any(|(field, _)| *field == MarketField::Enabled)
+            || PRODUCT.split(' ').any(|field| self.has(&[field]))
     }
 
     /// Whether the file has one of these fields.
@@ -366,11 +396,12 @@ impl Columns {
         if self.format == Format::Stanchion {
             return self.stated[column]
                 .as_ref()
-                .is_some_and(|field| field != IGNORE);
+                .is_some_and(|field| sheet::column(field).is_some());
         }
         let mut fields = self.fields.iter();
         fields.any(|(key, at)| *at == column && key.0 != "inventory")
             || self.custom.iter().any(|custom| custom.0 == column)
+            || self.markets.values().any(|at| *at == column)
     }
 
     /// Reads the headers as those of a format.
@@ -381,6 +412,8 @@ impl Columns {
             stated: stated.to_vec(),
             fields: BTreeMap::new(),
             custom: Vec::new(),
+            markets: BTreeMap::new(),
+            unmapped_markets: Vec::new(),
             unread: Vec::new(),
             milligrams_per_unit: 1_000,
             guessed: None,
@@ -420,6 +453,10 @@ impl Columns {
             self.fields
                 .entry((field, number.unwrap_or(0)))
                 .or_insert(at);
+        } else if self.format == Format::Shopify
+            && let Some(field) = MarketField::of_header(header)
+        {
+            self.unmapped_markets.push((at, field));
         } else if detail.starts_with("product.metafields.shopify.") {
             // Only Shopify's own taxonomy is known to be meant for shoppers.
             self.custom.push((at, label.to_owned(), Custom::Taxonomy));
@@ -457,6 +494,10 @@ impl Columns {
             self.custom.push((at, name.to_owned(), Custom::Public));
         } else if let Some(name) = field.strip_prefix("private:") {
             self.custom.push((at, name.to_owned(), Custom::Private));
+        } else if self.format == Format::Shopify
+            && let Some((field, key)) = MarketField::parse(field)
+        {
+            self.markets.insert((field, key.to_owned()), at);
         }
     }
 

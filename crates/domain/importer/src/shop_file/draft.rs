@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use stanchion_catalog::{AttributeValue, OptionValues, Product};
 
+use super::markets::MarketPrices;
 use super::prices::{Cell, Prices};
 use crate::BadLine;
 use crate::plan::{Context, Draft, ImageColumns, ImageLink, Keys, Plan, Stored};
@@ -78,6 +79,8 @@ pub(super) struct ProductCells {
     pub categories: Categories,
     pub hidden: Vetoes,
     pub is_archived: bool,
+    /// Keys of markets, each with whether the product is for sale there.
+    pub included: Vec<(String, bool)>,
     pub attributes: AttributeCells,
 }
 
@@ -140,6 +143,7 @@ pub(super) struct VariantRow {
     /// Its option values; empty if an earlier row of the product has the same.
     pub options: OptionValues,
     pub prices: Prices,
+    pub markets: Vec<MarketPrices>,
     pub cost: Cell<i64>,
     pub weight_grams: Cell<i64>,
     pub barcode: Cell<String>,
@@ -288,7 +292,8 @@ impl VariantRow {
         let variation = self.variation.iter().map(|cells| {
             cells.description.as_ref().map_or(0, String::len) + attribute_bytes(&cells.attributes)
         });
-        ROW_BYTES + slots.chain(images).chain(variation).sum::<usize>()
+        let markets = self.markets.len() * ITEM_BYTES;
+        ROW_BYTES + markets + slots.chain(images).chain(variation).sum::<usize>()
     }
 
     /// Returns the row's own SKU, if it gets that one unless a stored variant has it.

@@ -1,12 +1,12 @@
 //! The first pass over a file: which rows belong together, and which SKUs are shared.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::io::{Read, Seek};
 
 use stanchion_catalog::{normalize_sku, slugify};
 
 use super::table::{OPEN_QUOTE, Place, Row, Table};
-use super::values::{last_mark, one_line};
+use super::values::{clip, join, last_mark, one_line};
 use super::{ShopFileError, Warnings};
 use crate::{BadLine, Reason};
 
@@ -116,6 +116,7 @@ impl Index {
         // Shopify omits empty cells at the end of a row, so only a last row that is shorter than all others points to damage.
         let mut most_omitted = 0;
         let mut short_row: Option<Row> = None;
+        let mut unmapped = BTreeSet::new();
         while let Some(row) = table.next_row()? {
             index.rows += 1;
             let width = row.columns.headers.len();
@@ -143,6 +144,10 @@ impl Index {
             if !row.is_utf8 {
                 warnings.add(&row, "encoding", row.text("name"));
             }
+            if row.unmapped_markets().next().is_some() {
+                warnings.add(&row, "unmapped_market", "");
+                unmapped.extend(row.unmapped_markets().cloned());
+            }
             index.add(&row);
             if omitted > most_omitted {
                 most_omitted = omitted;
@@ -152,6 +157,7 @@ impl Index {
         if let Some(row) = short_row {
             warnings.add(&row, "short_row", row.text("name"));
         }
+        warnings.set_example("unmapped_market", clip(&join(unmapped.iter(), ", "), 500));
         for entry in index
             .entries
             .iter_mut()
@@ -180,7 +186,7 @@ impl Index {
             || row.options().any(|[_, value, _]| !value.is_empty())
             || match row.get("price") {
                 Some(price) => !price.is_empty(),
-                None => others.into_iter().any(is_filled),
+                None => others.into_iter().any(is_filled) || row.has_market_price(),
             };
         // Some tools repeat the whole variant in the row of each further image.
         let mut cells = vec![sku, row.text("price"), row.text("quantity")];

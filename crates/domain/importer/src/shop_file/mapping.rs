@@ -11,6 +11,7 @@ use stanchion_catalog::LanguageTag;
 use utoipa::ToSchema;
 
 use super::columns::{letters, meaning, section};
+use super::markets::MarketField;
 use super::{Format, sheet};
 
 /// The field of a column that the user leaves out.
@@ -56,13 +57,18 @@ impl FromStr for MappedColumn {
             .ok_or("a mapping needs a header and a field, as in `Net price=cost`")?;
         let field = match field.trim() {
             IGNORE => IGNORE.to_owned(),
-            field => sheet::column(field).filter(|field| !field.ends_with(':')).ok_or_else(|| {
+            field => sheet::column(field).or_else(|| shopify_market_field(field)).filter(|field| !field.ends_with(':')).ok_or_else(|| {
                 format!("`{field}` is not a field: use `ignore`, or a column of Stanchion's CSV such as `sku` or `attribute:brand`")
             })?,
         };
         let header = header.trim().to_owned();
         Ok(Self { header, field })
     }
+}
+
+/// Returns the usual spelling of a field such as `price:se`, which our own CSV does not have.
+fn shopify_market_field(field: &str) -> Option<String> {
+    Some(field.to_lowercase().replace(' ', "")).filter(|field| MarketField::parse(field).is_some())
 }
 
 impl Mapping {

@@ -209,6 +209,11 @@ impl<'a> Planner<'a> {
             self.apply_identity();
             cells.apply(rows.is_shopify, &mut self.input.fields);
             self.apply_attributes(cells, &matched);
+            for VariantInput { fields, .. } in &mut self.input.variants {
+                for (key, is_included) in &cells.included {
+                    fields.markets.entry(key.clone()).or_default().enabled = *is_included;
+                }
+            }
         }
         if is_held_back(&self.input.fields) {
             self.plan.twin = rows.twin(self.stored).map(|twin| twin.id);
@@ -381,6 +386,12 @@ impl<'a> Planner<'a> {
         if let Some(kind) = row.apply(reading, fields) {
             warn(kind, sku.clone());
         }
+        for prices in &row.markets {
+            let entry = fields.markets.entry(prices.key.clone()).or_default();
+            if let Some(kind) = prices.apply(entry, row.prices.now) {
+                warn(kind, format!("{sku} in {}", prices.key));
+            }
+        }
         if reading.is_new && rows.shape == Shape::Parent && !rows.is_shopify {
             set_note(&mut fields.origin, IS_PLACEHOLDER, Some("true".to_owned()));
         }
@@ -403,7 +414,10 @@ impl<'a> Planner<'a> {
         at
     }
 
-    fn add_variant(&mut self, fields: VariantFields) -> usize {
+    fn add_variant(&mut self, mut fields: VariantFields) -> usize {
+        if let Some(current) = self.current {
+            fields.markets = current.inherited_entries();
+        }
         let at = self.input.variants.len();
         self.input
             .variants

@@ -1,12 +1,13 @@
 //! Reads the row of a product.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use stanchion_catalog::limits::{
     MAX_ATTRIBUTE_NAME, MAX_ATTRIBUTE_TEXT, MAX_ATTRIBUTES, MAX_CATEGORY, MAX_DESCRIPTION,
     MAX_DESCRIPTION_HTML, MAX_LIST, MAX_NAME, MAX_PRODUCT_CATEGORIES, MAX_SEO_DESCRIPTION,
 };
-use stanchion_catalog::{AttributeValue, Scalar, html, is_slug, slugify};
+use stanchion_catalog::{AttributeValue, Market, Scalar, html, is_slug, slugify};
 use stanchion_kernel::Timestamp;
 
 use super::columns::Custom;
@@ -30,6 +31,8 @@ pub(super) struct Mapper {
     pub index: Index,
     pub warnings: Warnings,
     pub currency: String,
+    /// The markets that columns are mapped to.
+    pub markets: Arc<[Arc<Market>]>,
     pub now: Timestamp,
     /// Hashes of the slugs so far.
     pub used_slugs: HashSet<u64>,
@@ -243,6 +246,7 @@ impl Mapper {
             categories: self.categories(head),
             hidden: vetoes(head),
             is_archived: head.text("status").eq_ignore_ascii_case("archived"),
+            included: self.included(head),
             attributes: self.attributes(head),
         }
     }

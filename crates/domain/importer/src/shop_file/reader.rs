@@ -4,18 +4,19 @@ use std::collections::HashSet;
 use std::io::{Read, Seek};
 use std::sync::Arc;
 
-use stanchion_catalog::currency;
 use stanchion_catalog::limits::{MAX_NAME, MAX_PRODUCT_BYTES, MAX_VARIANTS};
+use stanchion_catalog::{Markets, currency};
 
 use super::draft::{KnownColumns, ProductRows, Shape, ShopProduct};
 use super::index::{Entry, Index, bad_row, handle};
+use super::markets::named_markets;
 use super::product::Mapper;
 use super::table::{Row, Table};
 use super::values::{clip, one_line};
 use super::variant::{Family, source_id};
 use super::{Format, MAX_GALLERY, Mapping, Options, Report, ShopFileError, Warnings};
-use crate::BadLine;
 use crate::plan::{ImageColumns, ImageLink};
+use crate::{BadLine, ImportFailure};
 
 const NO_ROOM: &str =
     "its product already has 2,048 variants or 16 MiB: split the product in the old shop";
@@ -71,6 +72,7 @@ impl<R: Read + Seek> Reader<R> {
             index,
             warnings,
             currency,
+            markets: Arc::default(),
             now: options.now,
             used_slugs: HashSet::new(),
             has_invalid_image: false,
@@ -98,6 +100,14 @@ impl<R: Read + Seek> Reader<R> {
     /// Whether the file can create products, unlike a list of prices or quantities.
     pub(crate) fn has_products(&self) -> bool {
         self.table.columns.has_products()
+    }
+
+    /// Looks up the markets that columns are mapped to. These columns cannot be read without their currencies.
+    pub(crate) fn find_markets(&mut self, markets: &Markets) -> Result<(), ImportFailure> {
+        let mapped = self.table.columns.markets.keys();
+        let keys = mapped.map(|(_, key)| key.as_str()).collect();
+        self.mapper.markets = named_markets(keys, markets)?;
+        Ok(())
     }
 
     fn read(&mut self) -> Result<Option<ShopProduct>, ShopFileError> {

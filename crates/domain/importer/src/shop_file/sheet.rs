@@ -12,22 +12,22 @@ mod export;
 mod product;
 mod row;
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 use std::io::{self, Read, Seek};
 use std::sync::Arc;
 
-use stanchion_catalog::{Catalog, CatalogError, FieldError, Market, check_sku, is_slug};
+use stanchion_catalog::{Catalog, CatalogError, FieldError, check_sku, is_slug};
 use stanchion_kernel::{Timestamp, Uuid};
 
-pub(super) use self::columns::column;
-use self::columns::{PRICE, market_column};
+use self::columns::PRICE;
+pub(super) use self::columns::{column, market_column};
 pub use self::export::line;
 pub use self::export::{SheetColumns, SheetStock};
 use self::product::SheetProduct;
 use self::row::SheetRow;
 use super::mapping::IGNORE;
+use super::markets::named_markets;
 use super::table::{OPEN_QUOTE, Place, Row, Table};
-use super::values::one_line;
 use super::{Mapping, Report, ShopFileError};
 use crate::import::batch::Batcher;
 use crate::import::seen::SeenSkus;
@@ -206,7 +206,11 @@ impl<R: Read + Seek> Sheet<R> {
             let reason = "a column cannot choose the locale of a row: send translations to `POST /v1/translations`, or map `locale` to `ignore`";
             return Err(ImportFailure::Options(reason.to_owned()));
         }
-        let markets = named_markets(&self.columns, &catalog).await?;
+        let keys = self
+            .columns
+            .iter()
+            .filter_map(|column| Some(market_column(column)?.1));
+        let markets = named_markets(keys.collect(), batcher.markets())?;
         let entries = self.index(&catalog, seen, &batcher).await?;
         let restores = self.has_products();
         let mut products = 0;
@@ -296,28 +300,4 @@ impl<R: Read + Seek> Sheet<R> {
             slug: filled("slug").filter(|slug| is_slug(slug)),
         })
     }
-}
-
-/// Finds the markets that have a column in the file.
-async fn named_markets(
-    columns: &[String],
-    catalog: &Catalog,
-) -> Result<Arc<[Arc<Market>]>, ImportFailure> {
-    let keys: BTreeSet<&str> = columns
-        .iter()
-        .filter_map(|column| Some(market_column(column)?.1))
-        .collect();
-    if keys.is_empty() {
-        return Ok(Arc::default());
-    }
-    let markets = catalog.markets().await.map_err(CatalogError::from)?;
-    let find = |key: &str| {
-        markets.get(key).cloned().ok_or_else(|| {
-            ImportFailure::Options(format!(
-                "the file has columns for the market `{}`, which does not exist: create it first, or map them to `ignore`",
-                one_line(key)
-            ))
-        })
-    };
-    keys.into_iter().map(find).collect()
 }

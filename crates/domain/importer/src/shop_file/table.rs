@@ -7,9 +7,9 @@ use std::sync::Arc;
 use csv::{ByteRecord, Position, ReaderBuilder, StringRecord};
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 
-use super::columns::{Columns, Custom, OPTION, meaning};
+use super::columns::{Columns, Custom, OPTION};
 use super::unread::Unread;
-use super::values::{clip, join, one_line};
+use super::values::{clip, flag, join, one_line};
 use super::{DETECT_BYTES, Format, Mapping, Report, ShopFileError, Warnings};
 
 /// Largest number of rows of all files.
@@ -28,6 +28,7 @@ pub(super) const DELIMITERS: &[u8] = b"\t;,";
 
 pub(super) const OPEN_QUOTE: &str =
     "a quote is not closed, so this row runs into the following rows";
+const SHOPIFY_TRANSLATIONS: &str = "the file has Shopify's translations: convert it with the script in the handbook (docs/moving.md#translations), and import the result like a product file";
 
 pub(super) struct Header {
     pub columns: Columns,
@@ -79,6 +80,10 @@ pub(super) fn header(
         .iter()
         .map(|header| decode(header.trim_ascii()))
         .collect();
+    let has_header = |name: &str| headers.iter().any(|own| own.eq_ignore_ascii_case(name));
+    if has_header("Identification") && has_header("Translated content") {
+        return Err(ShopFileError::Invalid(SHOPIFY_TRANSLATIONS.to_owned()));
+    }
     let columns = match mapping {
         Some(mapping) => Columns::new(&headers, mapping),
         None => Ok(Columns::plain(&headers)),
@@ -495,8 +500,7 @@ impl Row {
 
     /// Returns a field as a boolean; `None` if it is empty.
     pub(super) fn flag(&self, field: &'static str) -> Option<bool> {
-        let text = self.get(field).filter(|text| !text.is_empty())?;
-        Some(matches!(text, "1" | "1.0") || meaning("value", text).is_some())
+        flag(self.text(field))
     }
 
     /// Lists the name, the value and the visibility of each option or attribute.

@@ -4,6 +4,8 @@ use std::collections::HashSet;
 
 use stanchion_catalog::html;
 
+use super::columns::meaning;
+
 /// The number 1 in the results of [`number`].
 pub(super) const ONE: i128 = 1_000_000;
 
@@ -46,6 +48,11 @@ pub(super) fn number(text: &str, marks: &str) -> Option<i128> {
 /// Divides and rounds half up.
 pub(super) fn round(number: i128, unit: i128) -> i64 {
     i64::try_from((number + unit / 2).div_euclid(unit)).unwrap_or(i64::MAX)
+}
+
+/// Parses a boolean; `None` if the text is empty.
+pub(super) fn flag(text: &str) -> Option<bool> {
+    (!text.is_empty()).then(|| matches!(text, "1" | "1.0") || meaning("value", text).is_some())
 }
 
 /// Returns at most `max_length` characters, without a space at the end.

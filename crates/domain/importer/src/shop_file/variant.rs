@@ -116,7 +116,8 @@ impl Mapper {
         family: &mut Family,
         row: &Row,
     ) -> Result<VariantRow, BadLine> {
-        let prices = self.prices(row)?;
+        let code = self.currency.clone();
+        let prices = self.prices(row, &code)?;
         let is_orphan = family.shape == Shape::Orphans;
         let is_variation = !row.is_shopify() && (is_orphan || row.place.0 != family.head.place.0);
         let slots = self.slots(family, row, row.is_shopify() || is_variation);
@@ -157,7 +158,8 @@ impl Mapper {
             slots,
             options,
             prices,
-            cost: self.optional(row, "cost", source("cost").get("cost")),
+            markets: self.market_prices(row),
+            cost: self.optional(row, "cost", source("cost").get("cost"), &code),
             weight_grams: self.weight(row, source("weight").get("weight")),
             barcode: self.barcode(row),
             stock,
@@ -181,29 +183,37 @@ impl Mapper {
         }
     }
 
-    /// Parses an amount of money into minor units.
-    fn amount(&mut self, row: &Row, text: &str) -> Option<i64> {
-        let decimals = currency::decimals(&self.currency);
+    /// Parses an amount of money into minor units of the currency `code`.
+    fn amount(&mut self, row: &Row, text: &str, code: &str) -> Option<i64> {
+        let decimals = currency::decimals(code);
         let usual = &self.index.marks;
         let marks = if decimals == 3 { ".," } else { usual };
         let amount = number(text, marks).filter(|amount| *amount >= 0)?;
         let unit = ONE / 10_i128.pow(decimals);
         // A warning must not show the cost.
         let prices = ["price", "sale_price", "compare_at"].map(|field| row.text(field));
+        let mut of_markets = row.columns.markets.values().map(|at| row.cell(*at));
+        let is_price = prices.contains(&text) || of_markets.any(|cell| cell == text);
         let is_ambiguous = matches!(last_mark(text), Some((mark, true)) if !marks.contains(mark));
-        if prices.contains(&text) && amount % unit != 0 {
+        if is_price && amount % unit != 0 {
             self.warnings.add(row, "rounded_price", text);
-        } else if prices.contains(&text) && is_ambiguous {
+        } else if is_price && is_ambiguous {
             self.warnings.add(row, "ambiguous_price", text);
         }
         Some(round(amount, unit))
     }
 
-    fn optional(&mut self, row: &Row, field: &str, text: Option<&str>) -> Cell<i64> {
+    pub(super) fn optional(
+        &mut self,
+        row: &Row,
+        field: &str,
+        text: Option<&str>,
+        code: &str,
+    ) -> Cell<i64> {
         let Some(text) = text.filter(|text| !text.is_empty()) else {
             return text.map_or(Cell::Unknown, |_| Cell::Empty);
         };
-        let amount = self.amount(row, text);
+        let amount = self.amount(row, text, code);
         if amount.is_none() {
             self.warnings.add(row, "invalid_value", field);
         }
@@ -211,8 +221,8 @@ impl Mapper {
     }
 
     /// Reads the sale of WooCommerce.
-    fn sale(&mut self, row: &Row) -> SaleCells {
-        let price = self.optional(row, "sale price", row.get("sale_price"));
+    fn sale(&mut self, row: &Row, code: &str) -> SaleCells {
+        let price = self.optional(row, "sale price", row.get("sale_price"), code);
         if price == Cell::Unknown {
             return SaleCells::default();
         }
@@ -251,9 +261,9 @@ impl Mapper {
         }
     }
 
-    fn prices(&mut self, row: &Row) -> Result<Prices, BadLine> {
+    fn prices(&mut self, row: &Row, code: &str) -> Result<Prices, BadLine> {
         let text = row.text("price");
-        let price = self.amount(row, text);
+        let price = self.amount(row, text, code);
         if price.is_none() && text.contains(char::is_numeric) {
             let text = clip(text, 40);
             let reason = format!("the price {text:?} is not an amount such as 19.90");
@@ -263,8 +273,8 @@ impl Mapper {
             now: self.now,
             is_shopify: row.is_shopify(),
             price,
-            sale: self.sale(row),
-            compare_at: self.optional(row, "compare-at price", row.get("compare_at")),
+            sale: self.sale(row, code),
+            compare_at: self.optional(row, "compare-at price", row.get("compare_at"), code),
         };
         if row.get("price").is_some() && !prices.has_price() {
             self.warnings.add(row, "no_price", row.text("name"));

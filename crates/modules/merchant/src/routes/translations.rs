@@ -11,7 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::translating::{
-    RowFilter, RowType, TranslationInput, TranslationRow, TranslationState,
+    RowFilter, RowType, TranslationCounts, TranslationInput, TranslationRow, TranslationState,
 };
 use stanchion_catalog::{CatalogError, LanguageTag, Page};
 use stanchion_importer::ImportFailure;
@@ -62,6 +62,11 @@ pub(crate) struct TranslationsQuery {
     /// Only texts of this type. Can be repeated
     #[serde(default, rename = "type")]
     types: Vec<RowType>,
+    /// Only texts whose `title`, `original` or `current` contains this, in any case
+    q: Option<String>,
+    /// `true` for `counts` instead of rows
+    #[serde(default)]
+    count: bool,
     /// `json`, the default, or `csv` for all rows in one file
     #[serde(default)]
     #[param(inline)]
@@ -80,6 +85,10 @@ impl QueryParameters for TranslationsQuery {}
 pub(crate) struct TranslationPage {
     /// The texts of categories, then those of products, and then labels.
     items: Vec<TranslationRow>,
+    /// With `count=true`, the matching texts in this part of the catalog. Add up the counts of all pages.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    counts: Option<TranslationCounts>,
     /// Value of `cursor` for the next page; `null` on the last page. Even an empty page can have a successor.
     next_cursor: Option<String>,
 }
@@ -112,19 +121,21 @@ pub(crate) async fn list_translations(
         locale: query.locale,
         types: query.types,
         states: query.state,
+        search: query.q,
+        only_counts: query.count,
     };
     if query.format == Format::Csv {
-        if query.limit.is_some() || query.cursor.is_some() {
+        if query.limit.is_some() || query.cursor.is_some() || query.count {
             return Err(Problem::new(ProblemKind::BAD_REQUEST)
-                .detail("`limit` and `cursor` apply only to JSON"));
+                .detail("`limit`, `cursor` and `count` apply only to JSON"));
         }
         return download(merchant, filter).await.map_err(to_problem);
     }
     let limit = query.limit.unwrap_or_default().get();
-    let Page { items, next_cursor } = read_page(&merchant, &filter, query.cursor.as_deref(), limit)
+    let page = read_page(&merchant, &filter, query.cursor.as_deref(), limit)
         .await
         .map_err(to_problem)?;
-    Ok(Json(TranslationPage { items, next_cursor }).into_response())
+    Ok(Json(page).into_response())
 }
 
 async fn read_page(
@@ -132,12 +143,17 @@ async fn read_page(
     filter: &RowFilter,
     cursor: Option<&str>,
     limit: u32,
-) -> Result<Page<TranslationRow>, CatalogError> {
-    merchant
+) -> Result<TranslationPage, CatalogError> {
+    let (Page { items, next_cursor }, counts) = merchant
         .shop
         .catalog()
         .translation_rows(&merchant.used_labels, filter, cursor, limit)
-        .await
+        .await?;
+    Ok(TranslationPage {
+        items,
+        counts: filter.only_counts.then_some(counts),
+        next_cursor,
+    })
 }
 
 /// Reads the first page before it responds, so that an unknown locale or an outage gets a problem instead of an empty file.

@@ -1,7 +1,7 @@
 //! Undoing actions and restoring products.
 
 use reqwest::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
@@ -21,6 +21,76 @@ on_both_databases! {
     a_deleted_image_is_restored_once_with_its_caption_and_its_variants
     an_undo_respects_names_that_have_a_new_meaning
     an_undo_ignores_the_intermediate_values_of_its_action
+    an_action_is_marked_as_far_as_its_undo_has_reached
+    an_edit_names_its_fields_and_is_not_undone_while_its_quantity_stays
+}
+
+/// Returns whether an action is completely undone, and the same for its entries in the histories of `a` and `b`.
+async fn marks(shop: &Shop, action: &Value) -> Value {
+    let mut marks = Vec::new();
+    for (path, id) in [
+        ("/v1/actions", "id"),
+        ("/v1/products/a/history", "action_id"),
+        ("/v1/products/b/history", "action_id"),
+    ] {
+        let page = shop.get(path).await;
+        let mut items = page["items"].as_array().unwrap().iter();
+        let item = items.find(|item| item[id] == action["id"]).unwrap();
+        marks.push(item["undone"]["completely"].clone());
+    }
+    marks.into()
+}
+
+async fn an_action_is_marked_as_far_as_its_undo_has_reached(shop: Shop) {
+    let a = shop.create("a", json!({})).await;
+    let b = shop.create("b", json!({})).await;
+    let mistake = json!({"operation": {"type": "set_price", "amount": 1}, "product_ids": [a, b]});
+    let mistake = shop.run(mistake).await;
+    assert_eq!(marks(&shop, &mistake).await, json!([null, null, null]));
+
+    let undo = shop.undo(&mistake).await;
+    assert_eq!(marks(&shop, &mistake).await, json!([true, true, true]));
+    let read = shop.get(&format!("/v1/actions/{}", id_of(&mistake))).await;
+    assert_eq!(read["undone"]["action_id"], undo["id"]);
+
+    // The repetition changes nothing, so it does not keep the mark.
+    shop.undo(&mistake).await;
+    shop.undo(&undo).await;
+    assert_eq!(marks(&shop, &mistake).await, json!([null, null, null]));
+
+    let mut only_a = undoing(&mistake);
+    only_a["product_ids"] = json!([a]);
+    shop.run(only_a).await;
+    assert_eq!(marks(&shop, &mistake).await, json!([false, true, null]));
+}
+
+async fn an_edit_names_its_fields_and_is_not_undone_while_its_quantity_stays(shop: Shop) {
+    shop.create("a", json!({"stock": {"on_hand": 1}})).await;
+    let path = "/v1/products/a";
+    let wrong =
+        json!({"name": "Wrong", "regular_price": 1, "stock": {"on_hand": 5, "expected": 1}});
+    shop.patch(path, wrong).await;
+    let edit = shop.last_action().await;
+    assert_eq!(edit["example_fields"], json!(["name", "regular_price"]));
+    let is_undone = async |action: &Value| {
+        let read = shop.get(&format!("/v1/actions/{}", id_of(action))).await;
+        read["undone"]["completely"].clone()
+    };
+    shop.undo(&edit).await;
+    assert_eq!(is_undone(&edit).await, false);
+    let mut with_stock = undoing(&edit);
+    with_stock["operation"]["stock"] = json!(true);
+    shop.run(with_stock).await;
+    assert_eq!(is_undone(&edit).await, true);
+
+    shop.patch(path, json!({"name": "Wrong", "regular_price": 1}))
+        .await;
+    let edit = shop.last_action().await;
+    shop.patch(path, json!({"regular_price": 2})).await;
+    shop.undo(&edit).await;
+    assert_eq!(is_undone(&edit).await, false, "the price was skipped");
+    let history = shop.get(&format!("{path}/history")).await;
+    assert_eq!(history["items"][2]["undone"]["completely"], false);
 }
 
 async fn an_undo_keeps_later_changes_and_can_be_undone(shop: Shop) {

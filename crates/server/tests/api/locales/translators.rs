@@ -18,6 +18,7 @@ on_both_databases! {
     a_bad_row_does_not_hold_up_the_others
     a_row_is_html_if_either_description_is
     a_product_file_cannot_choose_a_locale
+    texts_are_searched_and_counted
 }
 
 const PATH: &str = "/v1/translations";
@@ -469,4 +470,28 @@ async fn a_product_file_cannot_choose_a_locale(shop: Shop) {
         "{problem}"
     );
     assert_eq!(shop.get("/v1/products/a").await, before);
+}
+
+async fn texts_are_searched_and_counted(shop: Shop) {
+    fill(&shop).await;
+    let found = rows(&shop, "&q=SOFT+light").await;
+    assert_eq!(each(&found, "/field"), json!(["description_html"]));
+    let by_name = rows(&shop, "&q=lamp&type=product").await;
+    assert_eq!(by_name.as_array().unwrap().len(), 3);
+    save(&shop, &by_name[0], "Éclairage").await;
+    let found = rows(&shop, "&q=%C3%A9clair").await;
+    assert_eq!(each(&found, "/current"), json!(["Éclairage"]));
+    assert_eq!(
+        each(&rows(&shop, "&q=dark").await, "/type"),
+        json!(["label"])
+    );
+
+    let counted = shop
+        .get(&format!("{PATH}?locale=fr&count=true&limit=1"))
+        .await;
+    let counts = json!({"missing": 8, "outdated": 0, "current": 1});
+    assert_eq!(
+        counted,
+        json!({"items": [], "counts": counts, "next_cursor": null})
+    );
 }

@@ -5,14 +5,17 @@ use serde_json::{Value, json};
 use stanchion_testkit::{Pending as _, on_both_databases};
 
 use super::put_market;
+use super::sheets::try_import;
 use crate::history::undoing;
 use crate::shop::Shop;
-use crate::world::each;
+use crate::world::{each, merged};
 
 on_both_databases! {
     each_operation_changes_only_its_market_and_is_undone
     a_preview_counts_the_variants_that_a_sale_misses
     a_preview_warns_in_the_currency_of_the_market
+    a_preview_names_the_prices_that_a_sale_raises_at_once
+    an_import_warns_if_a_new_sale_raises_a_price_at_once
     invalid_changes_leave_the_markets_as_they_are
 }
 
@@ -174,6 +177,100 @@ async fn a_preview_warns_in_the_currency_of_the_market(shop: Shop) {
     .await;
     let preview = shop.preview(&undoing(&mistake)).await;
     assert_eq!(each(&preview["warnings"], "/kind"), json!(["kept_sale"]));
+}
+
+async fn a_preview_names_the_prices_that_a_sale_raises_at_once(shop: Shop) {
+    let ids = open_markets(&shop).await;
+    let sale = |fields: Value| {
+        let operation = merged(json!({"type": "start_sale"}), &fields);
+        json!({"operation": operation, "product_ids": ids})
+    };
+    // Both products now cost 10.00 EUR. In Japan, `a` has its own sale at 3,900 yen, and `b` costs 1,600.
+    shop.run(sale(json!({"basis_points": 5000}))).await;
+    let later = "2090-01-01T00:00:00Z";
+    for (fields, expected, example) in [
+        (
+            json!({"basis_points": 7000, "starts_at": later}),
+            json!([2000, 2000]),
+            json!(["a: 10.00 to 20.00"]),
+        ),
+        (
+            json!({"basis_points": 4000}),
+            json!([1200, 1200]),
+            json!(["a: 10.00 to 12.00"]),
+        ),
+        (
+            json!({"basis_points": 1000, "market": "jp"}),
+            json!([null, 2880]),
+            json!(["b in jp: 1600 to 2880"]),
+        ),
+        // Until its own sale starts, `b` keeps the shop's.
+        (
+            json!({"basis_points": 6000, "market": "jp", "starts_at": later}),
+            json!([4000, null]),
+            json!(["a in jp: 3900 to 4000"]),
+        ),
+        (
+            json!({"basis_points": 6000}),
+            json!([null, null]),
+            json!([]),
+        ),
+        // This discount is lost in the rounding.
+        (json!({"basis_points": 1}), json!([null, null]), json!([])),
+    ] {
+        let preview = shop.preview(&sale(fields.clone())).await;
+        let raised = each(&preview["products"], "/raised_price/after/amount");
+        assert_eq!(raised, expected, "{fields}");
+        let raised_ids: Vec<_> = (0..2)
+            .filter(|&at| !raised[at].is_null())
+            .map(|at| &ids[at])
+            .collect();
+        let listed = preview.get("raised_product_ids").cloned();
+        assert_eq!(listed.unwrap_or(json!([])), json!(raised_ids), "{fields}");
+        let examples: Vec<_> = preview["warnings"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|warning| warning["kind"] == "raised_price")
+            .map(|warning| &warning["example"])
+            .collect();
+        assert_eq!(json!(examples), example, "{fields}");
+    }
+    shop.run(sale(json!({"basis_points": 1}))).await;
+    assert_eq!(shop.variants("/price/amount").await, json!([1000, 1000]));
+}
+
+async fn an_import_warns_if_a_new_sale_raises_a_price_at_once(shop: Shop) {
+    open_markets(&shop).await;
+    shop.import("sku,sale_price\nb,10\n").await;
+    for (file, example) in [
+        (
+            "sku,sale_price,sale_starts_at\nb,7,2090-01-01T00:00:00Z\n",
+            Some("b: 10.00 to 20.00"),
+        ),
+        ("sku,sale_price:jp\nb,2900\n", Some("b in jp: 1600 to 2900")),
+        (
+            r#"{"sku": "b", "sale": {"price": 1500}}"#,
+            Some("b: 10.00 to 15.00"),
+        ),
+        ("sku,sale_price\nb,9\n", None),
+        ("sku,sale_price\nb,\n", None),
+        (
+            "sku,regular_price,sale_price\na,30,25\n",
+            Some("a: 20.00 to 25.00"),
+        ),
+        (
+            "sku,regular_price,sale_price,sale_starts_at\na,30,9,2090-01-01T00:00:00Z\n",
+            None,
+        ),
+    ] {
+        let report = try_import(&shop, "?dry_run=true", file).await;
+        let summary = &report.last().unwrap()["summary"];
+        assert_eq!(summary["updated"], 1, "{report:?}");
+        let text = json!(report).to_string();
+        assert_eq!(text.contains("raised_price"), example.is_some(), "{text}");
+        assert!(text.contains(example.unwrap_or_default()), "{text}");
+    }
 }
 
 async fn invalid_changes_leave_the_markets_as_they_are(shop: Shop) {

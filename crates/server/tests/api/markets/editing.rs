@@ -16,6 +16,7 @@ on_both_databases! {
     an_export_restores_the_entries_and_states_their_currencies
     an_undo_reverts_each_field_of_an_entry_on_its_own
     damaged_entries_are_cleared_only_on_request
+    a_new_variant_stays_out_of_a_market_that_sells_none_of_the_others
 }
 
 const PAGE: &str = "/v1/products/lamp-a";
@@ -303,4 +304,81 @@ async fn the_variant_routes_still_ignore_unknown_parameters() {
     let variant = shop.get(&path).await;
     shop.send(Method::PUT, &path, variant).ok().await;
     shop.patch(&path, json!({"cost": 1})).await;
+}
+
+async fn a_new_variant_stays_out_of_a_market_that_sells_none_of_the_others(shop: Shop) {
+    create_lamp(&shop).await;
+    let size = |sku: &str, more: Value| {
+        let variant = json!({"sku": sku, "options": {"Size": sku}, "regular_price": 100});
+        merged(variant, &more)
+    };
+    let out = json!({"ch": {"enabled": false}});
+    let with = |markets: Value| json!({"markets": markets});
+    let priced = with(json!({"ch": {"regular_price": 90}}));
+    let enabled = with(json!({"ch": {"enabled": true}}));
+    let sheet = "sku,slug,option:Size,regular_price,enabled:ch";
+    let shopify = "Handle,Title,Option1 name,Option1 value,SKU,Price";
+    let added = async || {
+        let page = shop.get("/v1/variants?sku=NEW&details=true").await;
+        let variant = &page["items"][0];
+        let remove = json!({"remove_variants": [variant["id"]]});
+        shop.patch(PAGE, remove).await;
+        variant["markets"].clone()
+    };
+    shop.patch(PAGE, json!({"variants": [size("A", json!({}))]}))
+        .await;
+
+    // Only the exclusion is inherited, and not the price in the US.
+    for (more, expected) in [
+        (json!({}), &out),
+        (with(Value::Null), &out),
+        (
+            priced.clone(),
+            &json!({"ch": {"enabled": false, "regular_price": 90}}),
+        ),
+        (enabled.clone(), &Value::Null),
+        (with(json!({"ch": null})), &Value::Null),
+    ] {
+        let body = json!({"variants": [size("NEW", more)]});
+        shop.patch(PAGE, body.clone()).await;
+        assert_eq!(&added().await, expected, "{body}");
+    }
+    let line = json!({"slug": "lamp-a", "variants": [size("NEW", json!({}))]});
+    let exported = size("NEW", json!({"id": "01900000-0000-7000-8000-000000000000"}));
+    let restored = json!({"slug": "lamp-a", "variants": [exported]});
+    for (file, expected) in [
+        (line.to_string(), &out),
+        (restored.to_string(), &Value::Null),
+        (format!("{sheet}\nNEW,lamp-a,NEW,1,\n"), &out),
+        (format!("{sheet}\nNEW,lamp-a,NEW,1,yes\n"), &Value::Null),
+        (format!("{shopify}\nlamp-a,Lamp,Size,NEW,NEW,1\n"), &out),
+    ] {
+        shop.import(&file).await;
+        assert_eq!(&added().await, expected, "{file}");
+    }
+
+    // A repeated `PUT` has the same result.
+    for (more, expected) in [(json!({}), json!(false)), (priced, json!(true))] {
+        for _ in 0..2 {
+            let put = shop.request(Method::PUT, PAGE).header("if-match", "*");
+            let body = json!({"variants": [size("NEW", more.clone())]});
+            assert!(put.json(&body).fetch().await.status().is_success());
+            let product = shop.get(DETAILS).await;
+            assert_eq!(product["variants"][1]["markets"]["ch"]["enabled"], expected);
+        }
+        added().await;
+    }
+
+    // A variant that is for sale there comes back as it was, and then nothing is inherited.
+    shop.patch(PAGE, json!({"variants": [size("NEW", enabled)]}))
+        .await;
+    added().await;
+    shop.undo(&shop.last_action().await).await;
+    shop.patch(PAGE, json!({"variants": [size("NEXT", json!({}))]}))
+        .await;
+    let product = shop.get(DETAILS).await;
+    assert_eq!(
+        each(&product["variants"], "/markets/ch/enabled"),
+        json!([false, null, null])
+    );
 }

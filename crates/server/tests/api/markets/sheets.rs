@@ -19,7 +19,7 @@ on_both_databases! {
 const EXPORT: &str = "/v1/catalog/export?format=csv";
 
 /// Returns the lines of the response.
-async fn try_import(shop: &Shop, query: &str, file: &str) -> Vec<Value> {
+pub(super) async fn try_import(shop: &Shop, query: &str, file: &str) -> Vec<Value> {
     let request = shop.request(Method::POST, &format!("/v1/catalog/import{query}"));
     let text = request.body(file.to_owned()).read_text().await;
     text.lines().map(|line| line.parse().unwrap()).collect()

@@ -21,7 +21,7 @@ impl PriceEdit {
             Self::Set(amount) => *regular = amount,
             Self::Add(amount) => *regular = regular.saturating_add(amount),
             Self::Scale(change) => *regular = scale(*regular, change),
-            Self::StartSale(discount, dates) => *sale = discounted(*regular, discount, dates),
+            Self::StartSale(discount, dates) => start(sale, *regular, discount, dates),
             Self::EndSale => end(sale, now),
         }
     }
@@ -50,7 +50,7 @@ impl PriceEdit {
                         .fields
                         .convert_regular_price(variant.regular_price, shop_currency)
                 })?;
-                entry.sale = discounted(regular, discount, dates);
+                start(&mut entry.sale, regular, discount, dates);
             }
             Self::EndSale => end(&mut entry.sale, now),
         }
@@ -100,9 +100,12 @@ impl PriceEdit {
     }
 }
 
-fn discounted(regular: i64, discount: i64, dates: Sale) -> Option<Sale> {
+/// A discount that is lost in the rounding starts no sale, so it must not end the running one either.
+fn start(sale: &mut Option<Sale>, regular: i64, discount: i64, dates: Sale) {
     let price = scale(regular, -discount);
-    (price < regular).then_some(Sale { price, ..dates })
+    if price < regular {
+        *sale = Some(Sale { price, ..dates });
+    }
 }
 
 fn end(sale: &mut Option<Sale>, now: Timestamp) {

@@ -33,10 +33,10 @@ impl LanguageTag {
 
     /// Iterates over the tag and its shorter forms, as in the lookup of RFC 4647: `zh-Hant-TW`, `zh-Hant` and `zh`.
     ///
-    /// Browsers in Taiwan and Hong Kong name no script, but read the traditional one, so `zh-Hant` follows `zh-TW` and `zh-HK` too.
+    /// Browsers in Taiwan, Hong Kong and Macau name no script, but read the traditional one, so `zh-Hant` follows their tags too.
     pub fn with_parents(&self) -> impl Iterator<Item = &str> {
         std::iter::successors(Some(self.as_str()), |tag| match *tag {
-            "zh-TW" | "zh-HK" => Some("zh-Hant"),
+            "zh-TW" | "zh-HK" | "zh-MO" => Some("zh-Hant"),
             _ => Some(tag.rsplit_once('-')?.0),
         })
     }

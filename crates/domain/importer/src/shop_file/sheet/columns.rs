@@ -80,7 +80,7 @@ pub(in crate::shop_file) fn column(header: &str) -> Option<String> {
 }
 
 /// Splits a market's column into its field and the market's key.
-pub(super) fn market_column(column: &str) -> Option<(&str, &str)> {
+pub(in crate::shop_file) fn market_column(column: &str) -> Option<(&str, &str)> {
     column
         .split_once(':')
         .filter(|(field, _)| MARKET_FIELDS.contains(field))

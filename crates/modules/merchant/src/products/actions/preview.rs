@@ -46,6 +46,9 @@ pub(crate) struct ActionPreview {
     /// For an undo, the ids of the first 25,000 checked products and categories. Send some of them back to leave out the others.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     product_ids: Vec<Uuid>,
+    /// For `start_sale`, the ids of all checked products for which shoppers would pay more at once, in the shop or in any market.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    raised_product_ids: Vec<Uuid>,
     /// The first changes, with at most 100 fields in all.
     changes: Vec<CatalogChange>,
     /// The first 100 skipped changes.
@@ -57,8 +60,9 @@ pub(crate) struct ActionPreview {
 /// All warnings of one kind.
 #[derive(Serialize, ToSchema)]
 struct ActionWarning {
-    /// `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. An undo warns only
-    /// of a `kept_sale`, which is newer than the price that is undone, or less than half of the restored one.
+    /// `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at once, or `price_jump` for a price that more
+    /// than doubles or falls by more than half. An undo warns only of a `kept_sale`, which is newer than the price that is undone, or less
+    /// than half of the restored one.
     kind: String,
     /// Explanation, as a sentence.
     message: String,
@@ -115,6 +119,12 @@ impl ActionPreview {
         if self.products.len() < MAX_PRODUCTS {
             let product = planned.preview(task, markets, self.previewed_at);
             self.products.push(product);
+        }
+        if planned
+            .raised_price(task, markets, self.previewed_at)
+            .is_some()
+        {
+            self.raised_product_ids.push(planned.product_id);
         }
         if task.is_undo() && self.product_ids.len() < MAX_SELECTED {
             self.product_ids.push(planned.product_id);

@@ -116,7 +116,8 @@ type Outcome = Result<ImportReport, ImportError>;
         ("format" = Option<String>, Query, description = "CSV: `stanchion`, `shopify`, `shopify_inventory` or `woocommerce`. By \
             default, it is the format that explains the most columns"),
         ("map" = Option<Vec<String>>, Query, description = "CSV: a header and its field, as in `Net price=cost`. The field is a \
-            column of Stanchion's CSV, or `ignore`. Can be repeated"),
+            column of Stanchion's CSV, or `ignore`. Shopify's market columns take `price:KEY`, `compare_at:KEY` or `enabled:KEY`. Can be \
+            repeated"),
         ("complete" = Option<bool>, Query, description = "CSV: whether the files have the whole catalog. The last line then lists \
             what is `missing` from them"),
         ("withdraw" = Option<bool>, Query, description = "With `complete`: whether to archive the missing products and disable the \

@@ -106,7 +106,8 @@ impl SheetRow {
         let flag = |cell: &str| cells::read_flag(cell).map_err(str::to_owned);
 
         let enabled = self.cell(errors, &column("enabled"), flag).or(None);
-        if enabled.is_some_and(|enabled| enabled != old.enabled) {
+        // A new variant may inherit an exclusion, so its `yes` counts too.
+        if enabled.is_some_and(|enabled| current.is_none() || enabled != old.enabled) {
             change.patch["markets"][key]["enabled"] = json!(enabled);
         }
         let regular = self
