@@ -348,6 +348,15 @@ function menuGroup(label, screens, view) {
   );
 }
 
+/** Opens the menu on a phone. A wider screen always shows the menu, and hides this button. @type {HTMLButtonElement} */
+const menuButton = button(
+  "Menu",
+  () => (menuButton.ariaExpanded = String(menuButton.ariaExpanded !== "true")),
+  { icon: "menu" },
+);
+const closeMenu = () => (menuButton.ariaExpanded = "false");
+closeMenu();
+
 /** @param {View} view */
 function renderSidebar(view) {
   if (JSON.stringify(caller) !== shownCaller) offerTranslations();
@@ -392,18 +401,17 @@ function renderSidebar(view) {
       h("img", { src: "console/logo.svg", alt: "" }),
       "Stanchion",
     ),
+    menuButton,
     h(
       "nav",
-      { "aria-label": "Screens" },
+      { "aria-label": "Screens", onclick: closeMenu },
       menuGroup("Shop", SHOP, view),
       menuGroup("System", SYSTEM, view),
       h("a", { href: "docs" }, icon("book"), "API reference"),
     ),
     h("div", { class: "row account" }, account),
   );
-  sidebar
-    .querySelector("[aria-current]")
-    ?.scrollIntoView({ block: "nearest", inline: "center" });
+  sidebar.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest" });
 }
 
 onPasswordNeeded(async (isConfirmation) => {

@@ -86,6 +86,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         Route::new(routes!(session::look_up_password_link), Open, Control).kind(RouteKind::SignIn),
         Route::new(routes!(session::use_sign_in_link), Open, Control).kind(RouteKind::SignIn),
         Route::new(routes!(session::create_first_owner), Open, Control).kind(RouteKind::SignIn),
+        Route::new(routes!(session::check_first_owner_link), Open, Control).kind(RouteKind::SignIn),
         Route::new(routes!(session::get_sign_in_methods), Open, Control),
         Route::new(routes!(oidc::start_oidc_sign_in), Open, Control).kind(RouteKind::SignIn),
         Route::new(routes!(oidc::create_oidc_session), Open, Control).kind(RouteKind::SignIn),

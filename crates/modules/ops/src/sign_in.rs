@@ -190,6 +190,19 @@ impl SignIn {
         Ok(session)
     }
 
+    /// Decodes the token of a link that can still create the first owner.
+    pub(crate) async fn check_first_owner_link(&self, token: &str) -> Result<Secret, Problem> {
+        self.require_passwords()?;
+        let token = Secret::decode(token)
+            .ok_or_else(|| people_problem(PeopleError::InvalidFirstOwnerLink))?;
+        let _place = enter(&self.link_queue)?;
+        self.people
+            .check_first_owner_link(&token)
+            .await
+            .map_err(people_problem)?;
+        Ok(token)
+    }
+
     /// Creates the first owner with the link that this server has printed, and starts their session.
     pub(crate) async fn as_first_owner(
         &self,
@@ -199,15 +212,9 @@ impl SignIn {
         password: &str,
         browser: &Browser,
     ) -> Result<Session, Problem> {
-        self.require_passwords()?;
-        let token = Secret::decode(token)
-            .ok_or_else(|| people_problem(PeopleError::InvalidFirstOwnerLink))?;
-        let _place = enter(&self.link_queue)?;
         // Hashing is expensive, so only a valid link may cause it.
-        self.people
-            .check_first_owner_link(&token)
-            .await
-            .map_err(people_problem)?;
+        let token = self.check_first_owner_link(token).await?;
+        let _place = enter(&self.link_queue)?;
         let hash = self
             .hasher
             .hash_new(password, &normalize_email(email))

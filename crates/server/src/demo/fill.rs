@@ -6,12 +6,13 @@ use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};
+use stanchion_catalog::history::ActionKind;
 use stanchion_catalog::{
     Catalog, CatalogError, CategoryEdit, EditKind, LanguageTag, LocaleEdit, LocaleStatus,
     MarketEdit, Markets, Precondition, ProductEdit, ProductInput, View,
 };
 use stanchion_inventory::Sales;
-use stanchion_kernel::{Entropy, Timestamp, Uuid};
+use stanchion_kernel::{Author, Entropy, Timestamp, Uuid};
 use stanchion_merchant::Products;
 use stanchion_shop::{Shop, ShopError};
 use stanchion_stock::{
@@ -119,8 +120,9 @@ async fn fill(store: &Store, writes: &Products) -> anyhow::Result<()> {
     shop.retry_while_busy(|| add_categories(catalog))
         .await
         .context("cannot add the demo categories")?;
+    let import = shop.new_action(ActionKind::Import, author());
     for batch in products.chunks(BATCH) {
-        shop.retry_while_busy(|| add_products(catalog, batch, currency))
+        shop.retry_while_busy(|| add_products(import.catalog(), batch, currency))
             .await
             .context("cannot fill the demo catalog")?;
     }
@@ -143,12 +145,21 @@ async fn fill(store: &Store, writes: &Products) -> anyhow::Result<()> {
     shop.retry_while_busy(|| backdate(store))
         .await
         .context("cannot add the demo's price history")?;
-    shop.retry_while_busy(|| feature(catalog, &products))
+    let edit = writes.by(author());
+    shop.retry_while_busy(|| feature(edit.shop().catalog(), &products))
         .await
         .context("cannot feature demo products")?;
     view(shop, products.iter().step_by(VIEWED).collect()).await?;
     tracing::info!(products = products.len(), "filled the demo catalog");
     Ok(())
+}
+
+/// Returns the author of the demo's history.
+fn author() -> Author {
+    Author {
+        id: "command:demo".to_owned(),
+        name: "Demo".to_owned(),
+    }
 }
 
 /// Lists all variants by the number in their SKU, so that neighbors belong to different categories.
@@ -165,13 +176,13 @@ fn variants_by_serial(products: &[Product]) -> Vec<(&Product, &Variant)> {
     all
 }
 
-/// Returns the document of a product, with its costs and its French texts.
+/// Returns the document of a product, with its costs and its French texts. Drafts have neither yet, which leaves the report of the
+/// stock's value something to point out, and a translator something to do.
 fn to_document(product: &Product, currency: &str) -> Value {
     let mut document = json!(product);
     document["currency"] = currency.into();
-    document["translations"] = french::of_product(product).into();
-    // Drafts have no cost yet, which the report of the stock's value points out.
     if product.status != Status::Draft {
+        document["translations"] = french::of_product(product).into();
         for (position, variant) in product.variants.iter().enumerate() {
             let percent = 35 + variant.price() % 23;
             document["variants"][position]["cost"] = (variant.price() * percent / 100).into();
@@ -268,7 +279,7 @@ async fn add_bundle(products: &Products, currency: &str) -> Result<(), ShopError
         .iter()
         .map(|sku| json!({"sku": sku, "quantity": 1}))
         .collect();
-    match products.create(to_input(bundle)?).await {
+    match products.by(author()).create(to_input(bundle)?).await {
         Ok(_)
         | Err(ShopError::Catalog(CatalogError::SkuTaken { .. } | CatalogError::SlugTaken { .. })) => {
             Ok(())

@@ -11,7 +11,7 @@ use stanchion_web::keys::NewKey;
 use crate::world::{Options, SOON, World};
 
 /// Routes that need no credentials.
-const OPEN: [&str; 16] = [
+const OPEN: [&str; 17] = [
     "GET /",
     "GET /console/{*path}",
     "GET /docs",
@@ -22,6 +22,7 @@ const OPEN: [&str; 16] = [
     "GET /readyz",
     "GET /v1/session/methods",
     "POST /v1/first-owner",
+    "POST /v1/first-owner/check",
     "POST /v1/oidc/session",
     "POST /v1/oidc/start",
     "POST /v1/password",

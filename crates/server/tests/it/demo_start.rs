@@ -15,7 +15,7 @@ use crate::process::{Arguments as _, DEADLINE, fail, import, new_key};
 use crate::server::{Server, product_lines, status};
 use crate::site::Site;
 
-const ADDED_FAILURES: &str = "added the demo's dead letter and webhook";
+const ADDED_FAILURES: &str = "added the demo's job and webhook";
 
 /// Counts the products of the demo, including its bundle.
 fn with_bundle() -> usize {
@@ -155,8 +155,21 @@ async fn assert_has_history(server: &Server) {
 async fn the_demo_has_a_market_a_language_a_category_by_rule_and_sales(server: &Server) {
     assert_has_history(server).await;
 
-    let missing = "/v1/translations?locale=fr&state=missing&type=product&type=category";
-    assert_eq!(server.get(missing).await["items"], json!([]));
+    let actions = server.get("/v1/actions?author=command:demo").await;
+    let kinds: Vec<_> = items(&actions)
+        .iter()
+        .map(|action| &action["kind"])
+        .collect();
+    assert_eq!(kinds, ["edit", "edit", "import"], "{actions}");
+
+    // Only the drafts lack a French name and description.
+    let drafts = demo::products(demo::SEED, demo::VARIANTS)
+        .filter(|product| product.status == demo::Status::Draft);
+    let texts = "/v1/translations?locale=fr&count=true&type=product&type=category";
+    assert_eq!(
+        server.get(texts).await["counts"]["missing"],
+        2 * drafts.count()
+    );
     server.wait_for_status("/v1/search", 200).await;
     let french = "/v1/search?locale=fr&market=ca&q=th%C3%A9i%C3%A8re&on_sale=true";
     // Until the French index is built, the original one answers.
@@ -254,7 +267,7 @@ async fn a_restart_repeats_no_order_and_completes_the_failures() {
     let jobs = third.get("/v1/jobs?queue=invoices").await;
     let states: Vec<_> = items(&jobs).iter().map(|job| &job["state"]).collect();
     assert_eq!(states.len(), 3, "{jobs}");
-    assert_eq!([states[0], states[2]], ["dead", "dead"], "{jobs}");
+    assert_eq!([states[0], states[2]], ["completed", "completed"], "{jobs}");
     let tested = third.post(&format!("{webhook}/test"), json!({})).await;
     assert_eq!(tested["status"], 200, "{tested}");
     third.stop().await;
@@ -390,14 +403,15 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     let site = filled_demo().await;
     let first = start_lean(site.serve()).await;
     assert_eq!(first.create(&first.key, "MINE-1").await.status(), 201);
-    let dead = "/v1/jobs?state=dead";
     let log = "/v1/webhooks/erp-demo/attempts";
 
     let has_tests = |log: &Value| log.to_string().matches("webhook.test").count() == 2;
     let attempts = first.until(log, has_tests).await.to_string();
     assert_contains(&attempts, "invalid signature");
     assert_contains(&attempts, "received");
-    first.until(dead, |page| page["items"][0].is_object()).await;
+    let jobs = first.get("/v1/jobs?queue=invoices").await;
+    assert_eq!(jobs["items"][0]["state"], "completed", "{jobs}");
+    assert_eq!(jobs["items"][0]["attempt"], 3, "{jobs}");
     let victim = first.json("/v1/products?sort=name&limit=1").await["items"][0].clone();
     let path = format!("/v1/products/{}", victim["id"].as_str().expect("an id"));
     first.delete(&path).await;

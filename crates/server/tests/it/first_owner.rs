@@ -49,6 +49,11 @@ fn create(server: &Server, token: &str, email: &str) -> RequestBuilder {
         .json(&body)
 }
 
+async fn check(server: &Server, token: &str) -> u16 {
+    let request = server.anonymous(Method::POST, "/v1/first-owner/check");
+    status(request.json(&json!({"token": token}))).await
+}
+
 fn assert_prints_the_command(server: &Server) {
     let greeting = server.running.stdout();
     assert_contains(&greeting, COMMAND);
@@ -121,12 +126,15 @@ async fn a_link_ends_with_its_server_but_survives_a_typo() {
         status(create(&server, &token_of(&killed), EMAIL)).await,
         404
     );
+    assert_eq!(check(&server, &token_of(&killed)).await, 404);
+    assert_eq!(check(&server, &token).await, 204);
     assert_eq!(status(create(&server, &token, "Ada Moreno")).await, 422);
     let foreign = create(&server, &token, EMAIL)
         .header("origin", "https://other.example")
         .header("sec-fetch-site", "cross-site");
     assert_eq!(status(foreign).await, 403);
     assert_eq!(status(create(&server, &token, EMAIL)).await, 201);
+    assert_eq!(check(&server, &token).await, 404);
 }
 
 #[tokio::test]

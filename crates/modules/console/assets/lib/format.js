@@ -80,13 +80,22 @@ export const calendarDay = (date, options = { dateStyle: "medium" }) =>
 export const clock = (at) =>
   new Date(at).toLocaleTimeString(undefined, { hourCycle: "h23" });
 
-/** Returns "5 min ago" or "in 40 s". @param {string} at */
+const relativeFormat = new Intl.RelativeTimeFormat();
+const NOW = new Intl.RelativeTimeFormat(undefined, { numeric: "auto" }).format(
+  0,
+  "second",
+);
+
+/** Returns "5 minutes ago" or "in 40 seconds". It never says "yesterday", because 47 hours can span two midnights. @param {string} at */
 export function relative(at) {
-  const ms = Date.parse(at) - Date.now();
-  const step = Math.abs(ms) < (ms > 0 ? 3_600_000 : 60_000) ? 1000 : 60_000;
-  const rounded = Math.round(Math.abs(ms) / step) * step;
-  if (rounded === 0) return "just now";
-  return ms > 0 ? `in ${duration(rounded)}` : `${duration(rounded)} ago`;
+  const seconds = Math.round((Date.parse(at) - Date.now()) / 1000);
+  const minutes = Math.round(seconds / 60);
+  const hours = Math.round(minutes / 60);
+  if (seconds === 0) return NOW;
+  if (Math.abs(seconds) < 60) return relativeFormat.format(seconds, "second");
+  if (Math.abs(minutes) < 90) return relativeFormat.format(minutes, "minute");
+  if (Math.abs(hours) < 48) return relativeFormat.format(hours, "hour");
+  return relativeFormat.format(Math.round(hours / 24), "day");
 }
 
 /** @type {Record<number, string>} */

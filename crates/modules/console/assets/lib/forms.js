@@ -44,6 +44,16 @@ export function select(name, labels, value, attributes) {
   return h("select", { name, ...attributes }, options);
 }
 
+let lists = 0;
+
+/** Creates a list of suggestions. A control refers to its `id`. @param {string[]} values */
+export const suggestions = (values) =>
+  h("datalist", { id: `suggestions-${++lists}` }, optionsOf(values));
+
+/** @param {string[]} values */
+export const optionsOf = (values) =>
+  values.map((value) => h("option", { value }));
+
 /** @param {Child} label @param {Attributes} attributes */
 export const checkbox = (label, attributes) =>
   h(
@@ -132,6 +142,7 @@ function showErrors(form, error) {
     );
     const container = control?.closest(".field");
     if (control) control.ariaInvalid = "true";
+    control?.closest(".card.folded")?.classList.remove("folded");
     if (container)
       container.append(h("small", { class: "field-error" }, withCode(message)));
     else others.push(h("p", {}, `${pointer.slice(1)}: ${message}`));

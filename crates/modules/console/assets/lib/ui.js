@@ -46,6 +46,28 @@ export function card({ title, subtitle, actions }, ...content) {
   );
 }
 
+/** The cards that the user has unfolded, by their page and title, so that they stay open after saving. */
+const unfolded = new Set();
+
+/** Shows only a card's heading until the user asks for more, or until one of its fields has an error.
+ * @param {HTMLElement} card @param {boolean} isNeeded Leaves it open. */
+export function foldUnless(card, isNeeded) {
+  const title = card.querySelector("h2")?.textContent;
+  const key = `${location.hash.split("?")[0]} ${title}`;
+  if (isNeeded) unfolded.add(key);
+  if (unfolded.has(key)) return card;
+  const show = button("Show", () => {
+    unfolded.add(key);
+    card.classList.remove("folded");
+    card.querySelector(/** @type {"input"} */ ("input, select"))?.focus();
+  });
+  show.ariaLabel = `Show ${title}`;
+  show.classList.add("unfold");
+  card.querySelector("header")?.append(show);
+  card.classList.add("folded");
+  return card;
+}
+
 /** Creates links to the views of a screen. @param {(readonly [label: string, url: string, current: boolean])[]} links */
 export function tabs(links) {
   const items = links.map(([label, href, current]) =>
@@ -131,7 +153,7 @@ export function facts(values) {
   return h("dl", { class: "facts" }, rows);
 }
 
-/** Shows a time as "5 min ago" or "in 40 s", and keeps it current. @param {string | null | undefined} at */
+/** Shows a time as "5 minutes ago" or "in 40 seconds", and keeps it current. @param {string | null | undefined} at */
 export const time = (at) =>
   at ? h("time", { datetime: at, title: dateTime(at) }, relative(at)) : "–";
 
@@ -276,7 +298,13 @@ export function table(columns, rows, whenEmpty) {
     h("th", { class: kind, scope: "col" }, h("span", {}, title)),
   );
   const cells = (/** @type {Row} */ row) =>
-    columns.map(({ cell, kind }) => h("td", { class: kind }, cell(row)));
+    columns.map(({ title, cell, kind }) =>
+      h(
+        "td",
+        { class: kind, "data-label": typeof title === "string" && title },
+        cell(row),
+      ),
+    );
   const body = rows.map((row) => {
     const element = h("tr", {}, cells(row));
     // The keys let `fill` keep the focus on a row that moves.

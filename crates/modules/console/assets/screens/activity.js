@@ -14,7 +14,7 @@ import {
   tabs,
   time,
 } from "../lib/ui.js";
-import { changeTable, kindName } from "./activity/changes.js";
+import { changeTable, fieldLabel, kindName } from "./activity/changes.js";
 import {
   isRunning,
   progressBar,
@@ -22,13 +22,16 @@ import {
   stopButton,
   stoppedNotice,
 } from "./activity/progress.js";
-import { undoButton } from "./activity/undo.js";
+import { undoButton, undoneBadge } from "./activity/undo.js";
+import { someOf } from "./catalog/product.js";
 import { Tree } from "./categories/model.js";
 
 /** @typedef {Schemas["Action"]} Action */
 
 /** The server stops counting an action's changes here. */
 const MAX_COUNT = 10_000;
+/** A row names no more fields. */
+const MAX_FIELDS = 4;
 const PAGE_SIZE = 25;
 const REFRESH_MS = 2000;
 
@@ -78,13 +81,24 @@ function titleOf({ kind, operation, example, change_count }, tree) {
   }
   if (kind === "import") return "Imported a file";
   return example && change_count === 1
-    ? `${words(example.kind)} a ${example.product_id ? "product" : "category"}`
+    ? `${words(example.kind)} ${example.product_id ? "" : "the category "}${example.name}`
     : kindName(kind);
 }
 
-/** Returns "Tent and 96 more". @param {Action} action */
-function subjectsOf({ example, change_count }) {
+/** Returns "Tent and 96 more", or the fields of an edit, whose title already names its product. @param {Action} action */
+function subjectsOf({
+  kind,
+  example,
+  example_fields = [],
+  change_count,
+  changes_stock,
+}) {
   if (!example) return "–";
+  if (kind === "edit" && change_count === 1) {
+    const labels = new Set(example_fields.map(fieldLabel));
+    if (changes_stock) labels.add("Stock");
+    return labels.size > 0 ? someOf([...labels], MAX_FIELDS) : undefined;
+  }
   if (change_count >= MAX_COUNT) return `${number(MAX_COUNT)} or more`;
   return change_count > 1
     ? `${example.name} and ${number(change_count - 1)} more`
@@ -114,6 +128,8 @@ function actionList(view, tree) {
         h("a", { href: href(["activity", action.id]) }, titleOf(action, tree)),
         " ",
         progressBadge(action),
+        " ",
+        undoneBadge(action.undone),
       ],
     },
     { title: "Changed", kind: "wide", cell: subjectsOf },
@@ -204,6 +220,7 @@ async function actionPage(view, id, tree) {
           {},
           `By ${action.author_name} on ${dateTime(action.created_at)}`,
         ),
+        undoneBadge(action.undone),
         operation?.action_id &&
           h(
             "a",
@@ -215,6 +232,7 @@ async function actionPage(view, id, tree) {
       actions: isRunning(action)
         ? stopButton(id)
         : change_count > 0 &&
+          !action.undone?.completely &&
           undoButton(view, tree, { actionId: id, isDeletion }),
     },
     h(

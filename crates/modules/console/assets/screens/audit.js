@@ -131,7 +131,7 @@ export function render(view) {
       chosen("actor", "By"),
       chosen("target", "About"),
     ),
-    h("div", { class: "audit-list" }, list),
+    list,
   );
 }
 

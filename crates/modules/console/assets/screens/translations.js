@@ -1,11 +1,12 @@
 // The translator's screen at `#/translations?locale=fr`: the texts that are missing or outdated, and the same texts as a file.
 import { send } from "../lib/api.js";
-import { h } from "../lib/dom.js";
-import { hasInput, mayDiscard, select } from "../lib/forms.js";
+import { h, icon } from "../lib/dom.js";
+import { hasInput, input, mayDiscard, select } from "../lib/forms.js";
 import { languageChoices, languages, loadLanguages } from "../lib/languages.js";
 import { href } from "../lib/router.js";
 import { button, empty, linkButton, page, toast } from "../lib/ui.js";
 import { saveCsv } from "./catalog/files.js";
+import { progress } from "./translations/progress.js";
 import { uploadDialog } from "./translations/upload.js";
 import { worksheet } from "./translations/worksheet.js";
 
@@ -17,8 +18,8 @@ const STATES = {
 };
 const TYPES = {
   "": "Whole shop",
-  category: "Categories",
   product: "Products",
+  category: "Categories",
   label: "Options and attributes",
 };
 
@@ -38,30 +39,52 @@ export async function render(view) {
       }),
     );
 
-  /** @param {string} name @param {string} label @param {Values} choices */
-  function filter(name, label, choices) {
-    const control = select(name, choices, view.query.get(name), {
-      "aria-label": label,
-    });
+  /** @param {HTMLInputElement | HTMLSelectElement} control @param {() => unknown} [onChange] */
+  function filter(control, onChange) {
     let shown = control.value;
     control.onchange = () => {
+      if (control.value === shown) return;
       if (!mayDiscard()) return void (control.value = shown);
       shown = control.value;
-      view.setQuery({ [name]: shown });
+      view.setQuery({ [control.name]: shown });
       sheet.restart();
+      onChange?.();
     };
     return control;
   }
-  const locale = filter("locale", "Language", languageChoices());
-  const state = filter("state", "State", STATES);
-  const type = filter("type", "Part of the shop", TYPES);
+  /** @param {string} name @param {string} label @param {Values} choices */
+  const choice = (name, label, choices) =>
+    select(name, choices, view.query.get(name), { "aria-label": label });
+  const recount = () => translated.refresh();
+  const locale = filter(
+    choice("locale", "Language", languageChoices()),
+    recount,
+  );
+  const state = filter(choice("state", "State", STATES));
+  const type = filter(choice("type", "Part of the shop", TYPES), recount);
+  const search = filter(
+    input("q", {
+      type: "search",
+      placeholder: "Search, then press Enter",
+      "aria-label": "Search the texts",
+      value: view.query.get("q"),
+    }),
+  );
+  // The button that empties the field causes no `change`.
+  search.oninput = (event) => search.value || search.onchange?.(event);
   const query = () => ({
     locale: locale.value,
     state:
       state.value === "all" ? null : state.value || ["missing", "outdated"],
     type: type.value,
+    q: search.value.trim(),
   });
-  const sheet = worksheet(view, query);
+  const sheet = worksheet(view, query, recount);
+  /** @type {ReturnType<typeof progress>} */
+  const translated = progress(view, () => ({
+    locale: locale.value,
+    type: type.value,
+  }));
 
   async function download() {
     const name = `translations-${locale.value}`;
@@ -73,7 +96,10 @@ export async function render(view) {
   function upload() {
     // The texts are loaded again afterwards.
     if (hasInput()) return toast("Save or discard your changes first.", "warn");
-    uploadDialog(sheet.restart);
+    uploadDialog(() => {
+      recount();
+      return sheet.restart();
+    });
   }
   return page(
     {
@@ -85,7 +111,15 @@ export async function render(view) {
         button("Upload CSV", upload, { icon: "upload" }),
       ],
     },
-    h("div", { class: "row" }, locale, state, type),
+    h(
+      "div",
+      { class: "row" },
+      h("div", { class: "search" }, icon("search"), search),
+      locale,
+      state,
+      type,
+    ),
+    translated,
     sheet,
   );
 }

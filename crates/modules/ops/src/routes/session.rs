@@ -64,7 +64,7 @@ pub(crate) struct FirstOwnerInput {
     new_password: String,
 }
 
-/// An invitation, a reset link or a sign-in link.
+/// An invitation, a reset link, a sign-in link or the link for the first owner.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PasswordLinkInput {
@@ -223,6 +223,25 @@ pub(crate) async fn create_first_owner(
         .as_first_owner(&token, name, &email, &new_password, &browser)
         .await?;
     Ok(respond(&ops, &headers, session))
+}
+
+/// Check the link for the first owner
+///
+/// The link stays valid. One that cannot create the first owner gets 404.
+#[utoipa::path(post, path = "/v1/first-owner/check", tag = "people", request_body = PasswordLinkInput, responses(
+    (status = 204, description = "The link is valid"),
+    ContentProblems,
+    NotFoundProblems,
+    SignInProblems,
+))]
+pub(crate) async fn check_first_owner_link(
+    State(ops): State<Arc<Ops>>,
+    headers: HeaderMap,
+    input: Small<PasswordLinkInput>,
+) -> Result<StatusCode, Problem> {
+    require_same_origin(&headers)?;
+    ops.sign_in.check_first_owner_link(&input.0.token).await?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Look up a link's account

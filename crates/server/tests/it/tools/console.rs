@@ -82,11 +82,19 @@ async fn with_limits_on_routes(journey: &str) {
     Visit::start(journey, server, "").finish().await;
 }
 
-/// Runs a journey on an empty database, with the address of a storefront.
+/// Runs a journey on an empty database, with the addresses of a storefront and its orders.
 async fn with_a_storefront(journey: &str) {
     let site = Site::on_sqlite().await;
-    let url = "https://shop.example/p/{slug}";
-    let process = site.serve().env("STANCHION_CATALOG__PRODUCT_URL", url);
+    let process = site.serve().envs([
+        (
+            "STANCHION_CATALOG__PRODUCT_URL",
+            "https://shop.example/p/{slug}",
+        ),
+        (
+            "STANCHION_STOCK__ORDER_URL",
+            "https://shop.example/orders/{reference}?id={id}",
+        ),
+    ]);
     let server = Server::with_key(process).await;
     Visit::start(journey, server, "").finish().await;
 }
@@ -182,6 +190,7 @@ journeys! {
     products_are_imported_found_illustrated_and_archived: on_empty_server("catalog"),
     an_edit_conflict_shows_both_versions_and_loses_no_input: on_empty_server("conflict"),
     a_shirt_with_six_variants_is_created_renamed_and_archived: on_empty_server("shirt"),
+    a_product_gets_categories_by_name_and_a_new_one_only_on_request: on_empty_server("productCategories"),
     a_shirt_is_created_with_a_german_locale: on_empty_server("germanShirt"),
     a_scanner_publishes_nothing_and_a_pasted_column_fills_a_column: on_empty_server("scanner"),
     a_sale_is_scheduled_in_local_time_and_survives_other_edits: on_empty_server("sale"),
@@ -210,6 +219,7 @@ journeys! {
     a_market_is_added_and_a_surprising_rate_needs_a_confirmation: on_empty_server("marketSettings"),
     market_prices_are_edited_merged_undone_and_not_duplicated: on_empty_server("marketPrices"),
     a_selection_is_changed_in_one_market: on_empty_server("marketActions"),
+    a_sale_that_raises_a_price_is_left_out_and_a_new_size_stays_withdrawn: on_empty_server("raisingSale"),
     slow_a_language_is_added_published_and_given_synonyms: on_empty_server("languages"),
     translations_are_edited_merged_undone_and_not_duplicated: on_empty_server("translatedProduct"),
     a_translator_works_by_keyboard_and_overwrites_no_colleague: on_empty_server("translator"),
@@ -220,6 +230,7 @@ journeys! {
     slow_a_morning_in_the_warehouse_is_spent_on_a_phone: on_empty_server("morning"),
     slow_orders_are_found_and_tell_their_history: on_empty_server("orderHistory"),
     an_orders_sizes_keep_the_order_of_their_product: on_empty_server("orderSizes"),
+    slow_an_order_links_to_its_page_in_the_shop: with_a_storefront("orderLink"),
     what_sells_is_reported_reordered_and_received: on_empty_server("reorder"),
     what_runs_out_is_found_by_name: on_empty_server("runningOut"),
     a_delivery_is_scanned_and_received_once: on_empty_server("delivery"),

@@ -92,10 +92,16 @@ export async function actionDialog(task, productIds, tree) {
       signal.throwIfAborted();
       const shown = new View(signal, () => {});
       const ids = productIds ?? preview.product_ids ?? [];
+      const raised = preview.raised_product_ids ?? [];
+      leftOut.propose(raised);
       // A request names the products that it includes, so all of them must be known.
-      const canLeaveOut = ids.length > 1 && ids.length === preview.total;
+      const canLeaveOut =
+        ids.length === preview.total && (ids.length > 1 || raised.length > 0);
+      // Without its checkbox, a product could not be included again.
+      if (!canLeaveOut) leftOut.ids.clear();
       fill(
         outlet,
+        raised.length > 0 && raisedNotice(raised.length),
         summary(shown, body, preview, ids),
         ids.length > 0 &&
           productList(shown, ids, {
@@ -232,6 +238,14 @@ export async function actionDialog(task, productIds, tree) {
     );
   return { mayHaveStarted, finished };
 }
+
+/** @param {number} count */
+const raisedNotice = (count) =>
+  notice(
+    "warn",
+    `Customers would pay more at once for ${plural(count, "product")}, because this sale replaces a running one. `,
+    "Such products are left out, unless you tick them below.",
+  );
 
 /** Names the variants that the start or end of a sale does not reach.
  * @param {Record<string, number>} counts By market. @param {Schemas["BulkOperation"]} operation */

@@ -19,11 +19,23 @@ const PAGE_SIZE = 50;
 export class LeftOut extends EventTarget {
   /** @type {Set<string>} */
   ids = new Set();
+  /** @type {Set<string>} Those that the last preview has left out, and not the user. */
+  #proposed = new Set();
 
   /** @param {string[]} ids @param {boolean} isLeftOut */
   set(ids, isLeftOut) {
-    for (const id of ids) this.ids[isLeftOut ? "add" : "delete"](id);
+    for (const id of ids) {
+      this.ids[isLeftOut ? "add" : "delete"](id);
+      this.#proposed.delete(id);
+    }
     this.dispatchEvent(new Event("change"));
+  }
+
+  /** Leaves out these products instead of those that were proposed before. @param {string[]} ids */
+  propose(ids) {
+    for (const id of this.#proposed) this.ids.delete(id);
+    this.#proposed = new Set(ids.filter((id) => !this.ids.has(id)));
+    for (const id of ids) this.ids.add(id);
   }
 }
 
@@ -88,7 +100,10 @@ function productTable(rows, operation, tree, leftOut) {
     });
   if (rows.some(({ before, after }) => before || after))
     columns.push({
-      title: operation.market ? `Price (${operation.market})` : "Price",
+      title: [
+        operation.starts_at ? "Price when the sale starts" : "Price",
+        operation.market && ` (${operation.market})`,
+      ].join(""),
       kind: "number",
       cell: priceCell,
     });
@@ -175,6 +190,7 @@ function effectsOf(row, operation, tree) {
       withCode(detail),
     ),
   );
+  if (row.raised_price) lines.unshift(raisedLine(row.raised_price));
   if (!kind && lines.length === 0)
     return [h("span", { class: "muted" }, "No change")];
   return [
@@ -186,6 +202,16 @@ function effectsOf(row, operation, tree) {
     ...lines,
   ].filter(Boolean);
 }
+
+/** @param {Schemas["RaisedPrice"]} raised */
+const raisedLine = ({ sku, market, currency, before, after }) =>
+  h(
+    "div",
+    { class: "toned warn" },
+    `Rises at once · ${market ? `${sku} in ${market}` : sku}: `,
+    `${money(before.decimal, currency)} → `,
+    h("strong", {}, money(after.decimal, currency)),
+  );
 
 /** @param {Schemas["PriceRange"] | undefined} range */
 function rangeText(range) {

@@ -1,7 +1,9 @@
 // Undoes an action, or its change to one product. Restoring a product is undoing its deletion.
 import { api, can } from "../../lib/api.js";
+import { h } from "../../lib/dom.js";
 import { checkbox, hasInput } from "../../lib/forms.js";
-import { button, toast } from "../../lib/ui.js";
+import { href } from "../../lib/router.js";
+import { badge, button, toast } from "../../lib/ui.js";
 import { actionDialog } from "./dialog.js";
 
 const HINTS = {
@@ -12,6 +14,15 @@ const STOCK_LABELS = {
   Undo: "Also take back its changes to the stock. Units sold since then stay sold.",
   Restore: "Also bring back the stock that was written off.",
 };
+
+/** Marks a change that has been undone, and links to its undo. @param {Schemas["Undone"] | undefined} undone */
+export const undoneBadge = (undone) =>
+  undone &&
+  h(
+    "a",
+    { href: href(["activity", undone.action_id]) },
+    badge(undone.completely ? "Undone" : "Partly undone"),
+  );
 
 /** @param {View} view @param {import("../categories/model.js").Tree} tree
  * @param {{ actionId: string, productIds?: string[], isDeletion: boolean, small?: boolean }} options */

@@ -21,18 +21,25 @@ import { languages, loadLanguages } from "../../lib/languages.js";
 import { amountInput, integerInput } from "../../lib/numbers.js";
 import { href } from "../../lib/router.js";
 import { loadShop, shop } from "../../lib/shop.js";
-import { button, card, linkButton, page, time, toast } from "../../lib/ui.js";
+import {
+  button,
+  card,
+  foldUnless,
+  linkButton,
+  page,
+  time,
+  toast,
+} from "../../lib/ui.js";
 import { Tree } from "../categories/model.js";
 import { salesCard } from "../reports/parts.js";
 import { translationCard } from "../translations/card.js";
 import { attributeEditor } from "./editor/attributes.js";
+import { categoryFields } from "./editor/categories.js";
 import {
-  entry,
   follow,
   FOR_SALE,
   lockForReaders,
   sharedField,
-  suggestions,
 } from "./editor/controls.js";
 import { descriptionEditor } from "./editor/description.js";
 import { Draft, LABELS, parseCell } from "./editor/draft.js";
@@ -40,7 +47,12 @@ import { margins } from "./editor/margin.js";
 import { marketCard } from "./editor/markets.js";
 import { mediaCard, savePhotos } from "./editor/media.js";
 import { optionsEditor } from "./editor/options.js";
-import { dateFields, reductionWarning, savedSales } from "./editor/sales.js";
+import {
+  dateFields,
+  reductionWarning,
+  SALE_DATES,
+  savedSales,
+} from "./editor/sales.js";
 import { saver } from "./editor/save.js";
 import { hasQuantity, hasVariants, variantTable } from "./editor/variants.js";
 import { lastVisit } from "./frame.js";
@@ -117,6 +129,7 @@ export async function editor(view, id) {
       "barcode",
       ...(hasQuantity(draft) ? [inventory.quantityCell()] : []),
     ],
+    moreColumns: [...SALE_DATES, "cost", "weight_grams", "enabled"],
     isMain: true,
   });
   const markets =
@@ -150,6 +163,14 @@ export async function editor(view, id) {
   });
   const stack = (/** @type {Child[]} */ ...cards) =>
     h("div", { class: "stack" }, cards);
+  /** A page that cannot be edited has no buttons to unfold a card. @type {typeof foldUnless} */
+  const fold = (card, isNeeded) => foldUnless(card, isNeeded || !isEditable);
+  const hasOwnMarketValues = (product?.variants ?? []).some(
+    ({ markets }) => Object.keys(markets ?? {}).length > 0,
+  );
+  const hasOutdatedTexts = Object.values(stored?.translations ?? {}).some(
+    ({ outdated }) => outdated?.length,
+  );
   const content = h(
     "div",
     { class: `stack product-form${isEditable ? "" : " read-only"}` },
@@ -162,10 +183,7 @@ export async function editor(view, id) {
           mediaCard(view, draft),
           pricingCard(draft, currency),
         ),
-        stack(
-          organizationCard(draft, [...catalog.tree.byKey.keys()]),
-          inventory,
-        ),
+        stack(organizationCard(draft, catalog.tree), inventory),
       ),
     ),
     (isEditable || hasVariants(draft)) &&
@@ -179,36 +197,37 @@ export async function editor(view, id) {
         isEditable && optionsEditor(draft),
         variants,
       ),
-    markets,
     lockForReaders(
-      h(
-        "div",
-        { class: "columns top" },
-        card(
-          {
-            title: "Attributes",
-            subtitle:
-              "Facts that customers can filter by, such as the material.",
-          },
-          editors.attributes,
-          isEditable && [
+      card(
+        {
+          title: "Attributes",
+          subtitle: "Facts that customers can filter by, such as the material.",
+        },
+        editors.attributes,
+        isEditable && [
+          h(
+            "div",
+            {},
+            h("h3", {}, "Private attributes"),
             h(
-              "div",
-              {},
-              h("h3", {}, "Private attributes"),
-              h(
-                "p",
-                { class: "muted" },
-                "Hidden from customers, such as the supplier.",
-              ),
+              "p",
+              { class: "muted" },
+              "Hidden from customers, such as the supplier.",
             ),
-            editors.private_attributes,
-          ],
-        ),
-        searchEngineCard(draft),
+          ),
+          editors.private_attributes,
+        ],
       ),
     ),
-    translations?.element,
+    markets && fold(markets, hasOwnMarketValues),
+    translations &&
+      fold(translations.element, hasOutdatedTexts || view.query.has("locale")),
+    lockForReaders(
+      fold(
+        searchEngineCard(draft),
+        Boolean(product?.seo_title || product?.seo_description),
+      ),
+    ),
   );
   const saveButton = submitButton(id ? "Save changes" : "Create product");
   const element = form(
@@ -429,64 +448,17 @@ function pricingCard(draft, currency) {
   );
 }
 
-/** @param {Draft} draft @param {string[]} categories */
-function organizationCard(draft, categories) {
-  const known = suggestions(categories);
-  const chips = h("div", { class: "chips" });
-  const current = () =>
-    draft.fields.further_categories.split("\n").filter(Boolean);
-  /** @param {(names: string[]) => string[]} change */
-  function edit(change) {
-    draft.fields.further_categories = [...new Set(change(current()))].join(
-      "\n",
-    );
-    draft.changed("rows");
-  }
-  const next = entry(
-    {
-      name: "further_categories",
-      list: known.id,
-      placeholder: "Add a category",
-    },
-    (name) => edit((names) => [...names, name]),
-  );
-  const further = field(LABELS.further_categories, next);
-  further.append(h("div", { class: "tags" }, chips, next));
-  follow(draft, "rows", () => {
-    const remove = (/** @type {string} */ name) =>
-      button(
-        `Remove from ${name}`,
-        () => edit((names) => names.filter((it) => it !== name)),
-        { kind: "quiet", icon: "close", iconOnly: true, small: true },
-      );
-    fill(
-      chips,
-      current().map((name) =>
-        h(
-          "span",
-          { class: "chip" },
-          h("span", { class: "truncate" }, name),
-          remove(name),
-        ),
-      ),
-    );
-  });
-  return card(
+/** @param {Draft} draft @param {Tree} tree */
+const organizationCard = (draft, tree) =>
+  card(
     {},
     sharedField(
       draft,
       select("status", STATUSES),
       "Customers see only active products.",
     ),
-    sharedField(
-      draft,
-      input("category", { list: known.id }),
-      "Optional. Choose the main one, or type a new one such as Men/Tops.",
-    ),
-    further,
-    known,
+    categoryFields(draft, tree),
   );
-}
 
 /** A product without variants has its SKU, barcode and quantity here instead of in the table.
  * @param {Draft} draft @param {Values} locations Names by code. */
@@ -582,7 +554,10 @@ function searchEngineCard(draft) {
     );
   });
   return card(
-    { title: "Search engine listing" },
+    {
+      title: "Search engine listing",
+      subtitle: "The page title, meta description and URL handle.",
+    },
     preview,
     sharedField(
       draft,

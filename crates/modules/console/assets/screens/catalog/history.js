@@ -3,9 +3,9 @@ import { api, Problem } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { dateTime } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
-import { card, empty, page, paged } from "../../lib/ui.js";
+import { card, page, paged } from "../../lib/ui.js";
 import { describeChange, kindName } from "../activity/changes.js";
-import { undoButton } from "../activity/undo.js";
+import { undoButton, undoneBadge } from "../activity/undo.js";
 import { lastVisit } from "./frame.js";
 
 /** @typedef {import("../categories/model.js").Tree} Tree */
@@ -47,7 +47,9 @@ export function historyCard(view, id, tree, { isDeleted = false } = {}) {
           ),
       ),
       h("div", { class: "grow" }, describeChange(entry, tree)),
+      undoneBadge(entry.undone),
       canUndo(entry) &&
+        !entry.undone?.completely &&
         undoButton(view, tree, {
           actionId: entry.action_id,
           productIds: [id],
@@ -62,7 +64,7 @@ export function historyCard(view, id, tree, { isDeleted = false } = {}) {
       render: ({ items }) =>
         items.length > 0
           ? h("ol", { class: "list history" }, items.map(item))
-          : empty({ icon: "activity", title: "No recorded changes" }),
+          : h("p", { class: "muted" }, "No recorded changes."),
     }),
   );
 }

@@ -1,7 +1,7 @@
 // Suggests the attributes and values that active products have.
 import { api } from "../../lib/api.js";
 import { fill } from "../../lib/dom.js";
-import { optionsOf, suggestions } from "./editor/controls.js";
+import { optionsOf, suggestions } from "../../lib/forms.js";
 
 /** A form also works without suggestions, so a failure gives none. @param {string} facet */
 const loadFacets = (facet) =>

@@ -6,6 +6,7 @@ import {
   field,
   formDialog,
   input,
+  invalid,
   mayDiscard,
 } from "../../lib/forms.js";
 import { go } from "../../lib/router.js";
@@ -28,20 +29,27 @@ const parentField = (tree, value, without) =>
       "A rule makes this category public, along with any that you move it into.",
   );
 
-/** @param {Tree} tree @param {string | null} parent */
-export async function createCategory(tree, parent) {
+/** Resolves to the key of the new category, unless the user cancels. @param {Tree} tree @param {string | null} parent */
+export async function askForNewCategory(tree, parent) {
   let key = "";
+  let warnedOf = "";
   /** @param {Values} values */
   async function submit(values) {
     const [name, parent] = [values.name.trim(), values.parent || null];
     const latest = await Tree.load();
     const siblings = latest.children(parent);
-    if (siblings.some((sibling) => sibling.name === name))
-      throw new Problem(409, {
-        errors: [
-          { pointer: "/name", message: "belongs to another category here" },
-        ],
-      });
+    const hasName = (/** @type {Category} */ category) =>
+      category.name.toLowerCase() === name.toLowerCase();
+    if (siblings.some(hasName))
+      throw invalid("name", "is already the name of a category in this place");
+    const twin = [...latest.byKey.values()].find(hasName);
+    if (twin && warnedOf !== name) {
+      warnedOf = name;
+      throw invalid(
+        "name",
+        `is also the name of ${latest.title(twin.key)}. Choose Create again if you want both.`,
+      );
+    }
     // A renamed or moved category keeps its key, and a PUT would change it.
     const wanted = [parent, name.replaceAll("/", "-")]
       .filter(Boolean)
@@ -57,17 +65,21 @@ export async function createCategory(tree, parent) {
     });
   }
   const fields = [nameField(), parentField(tree, parent)];
-  if (
-    !(await formDialog(
-      { title: "New category", action: "Create", submit },
-      fields,
-    ))
-  )
-    return;
+  const isCreated = await formDialog(
+    { title: "New category", action: "Create", submit },
+    fields,
+  );
+  if (!isCreated) return undefined;
   toast(
     "Category created. Customers see it once it has an active product or a rule.",
   );
-  go(["categories", key]);
+  return key;
+}
+
+/** @param {Tree} tree @param {string | null} parent */
+export async function createCategory(tree, parent) {
+  const key = await askForNewCategory(tree, parent);
+  if (key) go(["categories", key]);
 }
 
 /** @param {View} view @param {Tree} tree @param {Category} category */

@@ -45,7 +45,7 @@ export function locationList(view, locations) {
         can("stock:write") &&
         button("Add location", () => edit(view, locations), { icon: "plus" }),
     },
-    h("div", { class: "region stock-locations" }, table(columns, locations)),
+    table(columns, locations),
   );
 }
 

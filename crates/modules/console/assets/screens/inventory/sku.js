@@ -177,8 +177,5 @@ function locationCard(stock, locations) {
     { title: "Confirmed", kind: "number", cell: units("confirmed") },
     { title: "On hand", kind: "number", cell: units("on_hand") },
   ];
-  return card(
-    { title: "Locations" },
-    h("div", { class: "region stock-narrow" }, table(columns, locations)),
-  );
+  return card({ title: "Locations" }, table(columns, locations));
 }

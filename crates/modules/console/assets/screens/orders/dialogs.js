@@ -257,7 +257,7 @@ export function takeReturn(order, locations) {
     field(
       "Restock at",
       select("location", places, "default"),
-      "Units at a sellable location go on sale at once. A return does not refund the payment.",
+      "Units at a sellable location go on sale at once. Any refund is up to your shop’s own system.",
     ),
     occurredField(),
   );
@@ -307,7 +307,7 @@ export const cancel = (order, locations) =>
     h(
       "p",
       {},
-      "The units that have not shipped become available again. This does not refund the payment, and cannot be undone.",
+      "The units that have not shipped become available again. This cannot be undone. Any refund is up to your shop’s own system.",
     ),
     lineList(order.lines, locations),
   );

@@ -1,5 +1,5 @@
 // One order or cart: its items, its history, and all that can be done with it.
-import { can } from "../../lib/api.js";
+import { api, can } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { dateTime, number, plural } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
@@ -21,7 +21,10 @@ import { stepButtons } from "./steps.js";
 
 /** @param {View} view @param {string} id @param {Locations} locations */
 export async function orderPage(view, id, locations) {
-  const [order] = await readOrders([id], view.signal);
+  const [[order], { order_url }] = await Promise.all([
+    readOrders([id], view.signal),
+    api.get("/v1/stock-settings", { signal: view.signal }),
+  ]);
   const location = view.query.get("location") ?? undefined;
   /** @param {import("./steps.js").Step[]} steps */
   const buttons = (...steps) =>
@@ -55,6 +58,7 @@ export async function orderPage(view, id, locations) {
       { class: "row" },
       order.state === "confirmed" &&
         linkButton("Pick list", href(["orders", "pick"], { location, id })),
+      shopLink(order, order_url),
       buttons("Cancel order"),
     ),
   );
@@ -74,8 +78,22 @@ export async function orderPage(view, id, locations) {
   );
 }
 
+/** Links to the order's page in the shop's own system, which has the address. @param {Order} order @param {string} [template] */
+function shopLink({ id, reference, confirmed_at, imported }, template) {
+  if (!template || !confirmed_at || imported) return undefined;
+  if (template.includes("{reference}") && !reference) return undefined;
+  const url = template
+    .replaceAll("{id}", id)
+    .replaceAll("{reference}", encodeURIComponent(reference ?? ""));
+  const link = linkButton("View in shop", url, { icon: "external" });
+  return Object.assign(link, { target: "_blank", rel: "noreferrer" });
+}
+
 /** @param {Order} order @param {Locations} locations */
-function summary({ id, lines, confirmed_at, ...order }, locations) {
+function summary(
+  { id, lines, confirmed_at, totals = [], ...order },
+  locations,
+) {
   /** @param {"fulfilled" | "returned"} field */
   const sum = (field) => lines.reduce((sum, line) => sum + line[field], 0);
   return facts({
@@ -84,6 +102,12 @@ function summary({ id, lines, confirmed_at, ...order }, locations) {
       confirmed_at &&
       `${number(sum("fulfilled"))} of ${plural(totalUnits(lines), "unit")}`,
     Returned: sum("returned") > 0 && plural(sum("returned"), "unit"),
+    // A line that was removed is only in the totals.
+    Canceled:
+      totals
+        .filter(({ canceled }) => canceled > 0)
+        .map(({ sku, canceled }) => `${number(canceled)} × ${sku}`)
+        .join(", ") || null,
     "Only from": order.locations
       ?.map((code) => nameOf(locations, code))
       .join(", "),

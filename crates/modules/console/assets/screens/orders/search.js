@@ -1,4 +1,4 @@
-// Finds orders by their number, or by the SKU or barcode of a product. Only whole values match, because those have an index.
+// Finds orders by their number or a part of it, or by the whole SKU or barcode of a product.
 import { api, unlessMissing } from "../../lib/api.js";
 
 const PAGE_SIZE = 50;
@@ -15,12 +15,18 @@ export async function searchOrders(text, filters, cursor, signal) {
     ? JSON.parse(cursor)
     : await queriesFor(text, signal);
   // Someone who asks for a number also wants to hear that it was never paid for.
-  const paid = query.reference && !filters.state ? undefined : filters.paid;
+  const paid =
+    (query.reference || query.q) && !filters.state ? undefined : filters.paid;
   const page = await api.get("/v1/reservations", {
     query: { ...filters, paid, ...query, limit: PAGE_SIZE },
     signal,
   });
   if (page.next_cursor) rest.unshift({ ...query, cursor: page.next_cursor });
+  // The earlier queries have listed these.
+  if (query.q)
+    page.items = page.items.filter(
+      ({ reference }) => !wholeReferences(text).includes(reference ?? ""),
+    );
   if (!cursor && UUID.test(text)) {
     const found = await unlessMissing(
       api.get("/v1/reservations/{id}", { path: { id: text }, signal }),
@@ -34,14 +40,18 @@ export async function searchOrders(text, filters, cursor, signal) {
   };
 }
 
+/** The list shows the reference 1001 as #1001, and some shops send it that way. @param {string} text */
+const withoutHash = (text) => text.replace(/^#(?=.)/, "");
+
+/** Returns the references whose orders come before those that only contain the text. @param {string} text */
+function wholeReferences(text) {
+  const bare = withoutHash(text);
+  return [bare, `#${bare}`].filter(({ length }) => length <= 200);
+}
+
 /** A number can be both an order's and a product's, so the text is tried as each. @param {string} text @param {AbortSignal} signal */
 async function queriesFor(text, signal) {
   if (!text) return [{}];
-  const bare = text.replace(/^#/, "");
-  // The list shows the reference 1001 as #1001, and some shops send it that way.
-  const references = /^\d+$/.test(bare)
-    ? [bare, `#${bare}`]
-    : new Set([text, text.toUpperCase()]);
   const { items } = await api.get("/v1/stock", {
     query: { code: text, limit: MAX_SKUS },
     signal,
@@ -51,11 +61,9 @@ async function queriesFor(text, signal) {
     items.length > 0
       ? items.map(({ sku }) => sku)
       : new Set([text, text.toUpperCase()]);
-  // Upper case can be longer than the API allows, as "ß" becomes "SS".
   return [
-    ...[...references]
-      .filter(({ length }) => length <= 200)
-      .map((reference) => ({ reference })),
+    ...wholeReferences(text).map((reference) => ({ reference })),
+    { q: withoutHash(text) },
     ...[...skus].map((sku) => ({ sku })),
   ];
 }

@@ -77,7 +77,12 @@ export function salesCard(view, product) {
     region(view, {
       load: (signal) =>
         api.get("/v1/reports/sales", { query: { days: 30, product }, signal }),
-      render: (report) => [catchingUp(report), salesCharts(report)],
+      render: (report) => [
+        catchingUp(report),
+        product && report.sold === 0 && report.returned === 0
+          ? h("p", { class: "muted" }, "Nothing was sold or returned.")
+          : salesCharts(report),
+      ],
     }),
   );
 }

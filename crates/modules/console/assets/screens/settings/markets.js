@@ -19,6 +19,7 @@ import {
   table,
   toast,
 } from "../../lib/ui.js";
+import { confirmPrices, showsNewPrices } from "./markets/examples.js";
 
 /** @typedef {import("../../lib/shop.js").Market} Market */
 
@@ -180,6 +181,8 @@ function fieldsIn(values, { currency, decimals }) {
   const ending = amount("rounding/ending");
   if (ending !== undefined && step === undefined)
     throw invalid("rounding/step", "is needed for an ending");
+  if (rate && !values.follows_sales)
+    throw invalid("follows_sales", "is needed with a rate");
   return {
     currency,
     status: /** @type {Schemas["MarketStatus"]} */ (values.status),
@@ -223,7 +226,18 @@ async function edit({ signal }, key) {
     {
       title: `Edit market ${key}`,
       action: "Save",
-      submit: (values) => save(fieldsIn(values, market)),
+      async submit(values) {
+        const body = fieldsIn(values, market);
+        if (
+          showsNewPrices(market, body) &&
+          !(await confirmPrices({ ...market, ...body }, signal))
+        )
+          throw invalid(
+            body.rate ? "rate" : "status",
+            "was not confirmed, so nothing was saved",
+          );
+        await save(body);
+      },
     },
     field("Status", select("status", STATUSES, market.status)),
     field(

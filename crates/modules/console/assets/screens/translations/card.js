@@ -59,7 +59,8 @@ export function translationCard(view, subject) {
     element: card(
       {
         title: "Translations",
-        subtitle: "Empty a field to remove its translation.",
+        subtitle:
+          "The texts in your other languages. Empty a field to remove its translation.",
         actions: choice,
       },
       outlet,

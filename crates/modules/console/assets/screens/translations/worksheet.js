@@ -21,10 +21,12 @@ import { translationPair } from "./pair.js";
 /** @typedef {ReturnType<typeof toRow>} Row */
 
 const PAGE_SIZE = 25;
+/** The order of the whole shop. The API would start with the categories. */
+const TYPES = ["product", "category", "label"];
 const MODIFIER = navigator.userAgent.includes("Mac") ? "Cmd" : "Ctrl";
 
-/** @param {View} view @param {() => Query} filters */
-export function worksheet(view, filters) {
+/** @param {View} view @param {() => Query} filters @param {() => unknown} onSaved */
+export function worksheet(view, filters, onSaved) {
   /** @type {Row[]} */
   let rows = [];
   /** Ends with a page, so that its editors do not stay in memory. */
@@ -45,7 +47,10 @@ export function worksheet(view, filters) {
         return empty({
           icon: "check",
           title: "Nothing to translate",
-          text: "No text matches these filters.",
+          text:
+            filters().q && filters().state
+              ? "No text matches. To search the translated ones too, choose All texts."
+              : "No text matches these filters.",
         });
       lifetime.abort();
       lifetime = new AbortController();
@@ -58,6 +63,7 @@ export function worksheet(view, filters) {
 
   /** Loads the page again, and continues after the rows that the translator has finished or skipped. @param {Row[]} passed */
   async function resume(passed) {
+    onSaved();
     await sheet.refresh();
     const keys = new Set(passed.map(({ key }) => key));
     const next = rows.find(({ key }) => !keys.has(key));
@@ -71,14 +77,26 @@ export function worksheet(view, filters) {
   return sheet;
 }
 
-/** A request scans only a part of the catalog, so a shop that is almost translated has many empty pages.
- * @param {Query} filters @param {string | undefined} cursor @param {AbortSignal} signal */
-async function loadPage(filters, cursor, signal) {
+/** A request scans only a part of the catalog, so a shop that is almost translated has many empty pages. The cursor is the JSON of the
+ * types that are left, and of the API's cursor for the first of them.
+ * @param {Query} filters @param {string | undefined} start @param {AbortSignal} signal */
+async function loadPage(filters, start, signal) {
+  /** @type {{ types: string[], cursor?: string | null }} */
+  let { types, cursor } = start
+    ? JSON.parse(start)
+    : { types: filters.type ? [filters.type] : TYPES };
   for (;;) {
-    const query = { ...filters, cursor, limit: PAGE_SIZE };
-    const page = await api.get("/v1/translations", { query, signal });
-    if (page.items.length > 0 || !page.next_cursor) return page;
-    cursor = page.next_cursor;
+    /** @type {Query} */
+    const query = { ...filters, type: types[0], cursor, limit: PAGE_SIZE };
+    const { items, next_cursor } = await api.get("/v1/translations", {
+      query,
+      signal,
+    });
+    cursor = next_cursor;
+    if (!cursor) types = types.slice(1);
+    if (types.length === 0) return { items, next_cursor: null };
+    if (items.length > 0)
+      return { items, next_cursor: JSON.stringify({ types, cursor }) };
   }
 }
 

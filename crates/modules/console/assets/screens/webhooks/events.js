@@ -6,8 +6,8 @@ import { checkbox } from "../../lib/forms.js";
 /** Every webhook gets this type. */
 const GAP = "feed.gap";
 
-/** A group that `isFrequent` is not part of "all events", as in the API's `*`.
- * @type {{ title: string, scope: Schemas["Scope"], types: Record<string, string>, isFrequent?: boolean }[]} */
+/** A group with a `warning` is so frequent that it is not part of the API's `*`.
+ * @type {{ title: string, scope: Schemas["Scope"], types: Record<string, string>, warning?: string }[]} */
 const GROUPS = [
   {
     title: "Products",
@@ -72,10 +72,22 @@ const GROUPS = [
     types: { "job.dead": "Job failed for good" },
   },
   {
+    title: "Orders",
+    scope: "stock:read",
+    types: {
+      "order.confirmed": "Order paid",
+      "order.fulfilled": "Order shipped",
+      "order.canceled": "Order canceled",
+      "order.returned": "Order returned",
+      "order.updated": "Order changed otherwise",
+    },
+    warning: "For emails and refunds. Every sale sends at least two.",
+  },
+  {
     title: "Quantities",
     scope: "stock:read",
     types: { "quantity.changed": "Quantity changed" },
-    isFrequent: true,
+    warning: "For marketplaces. Even carts send it, so expect many.",
   },
 ];
 
@@ -104,20 +116,20 @@ export function summaryOf(types) {
   const complete = GROUPS.filter((group) =>
     Object.keys(group.types).every((type) => types.includes(type)),
   );
-  if (GROUPS.every((group) => group.isFrequent || complete.includes(group)))
-    return [
-      complete.length === GROUPS.length
-        ? "All events, including quantities"
-        : "All events except quantities",
-    ];
   const rest = types.filter(
     (type) => type !== GAP && !complete.some((group) => type in group.types),
   );
+  const omitted = GROUPS.filter((group) => !complete.includes(group));
+  if (omitted.length === 0) return ["All events"];
+  if (rest.length === 0 && omitted.every(({ warning }) => warning)) {
+    const names = omitted.map(({ title }) => title.toLowerCase());
+    return [`All events except ${names.join(" and ")}`];
+  }
   return [...complete.map(({ title }) => title), ...rest.map(labelOf)];
 }
 
 /** @param {(typeof GROUPS)[number]} group @param {string[]} chosen */
-function groupBoxes({ title, types, isFrequent }, chosen) {
+function groupBoxes({ title, types, warning }, chosen) {
   const rows = Object.entries(types).map(([value, label]) =>
     checkbox(label, { value, title: value, checked: chosen.includes(value) }),
   );
@@ -126,12 +138,7 @@ function groupBoxes({ title, types, isFrequent }, chosen) {
     { role: "group", "aria-label": title },
     checkbox(h("strong", {}, title), {}),
     rows,
-    isFrequent &&
-      h(
-        "small",
-        { class: "muted" },
-        "For marketplaces. Even carts send it, so expect many.",
-      ),
+    warning && h("small", { class: "muted" }, warning),
   );
   const [all, ...boxes] = element.querySelectorAll("input");
   function update() {

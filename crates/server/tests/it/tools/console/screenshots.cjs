@@ -77,8 +77,11 @@ async function product(user) {
   await user.fill({
     Name: "Linen shirt",
     "Regular price": "49.50",
-    Category: "Shirts",
+    "Sale price": "39.50",
   });
+  await page
+    .getByLabel("Category", { exact: true })
+    .selectOption({ label: "Fashion › Knitwear" });
   for (const keys of ["Size\tS, M, L\n", "Color\tRed, Blue\n"]) {
     await user.press("Add option");
     await user.types(keys);

@@ -145,7 +145,8 @@ class User {
 
   async signIn(key = this.key) {
     await this.page.goto(`${this.base}/#key=${key}`);
-    await this.button("Sign out").waitFor();
+    // On a phone, the button is in the closed menu.
+    await this.page.getByLabel("Sign out").waitFor({ state: "attached" });
   }
 
   open = (view) => this.page.goto(`${this.base}/#/${view}`);
@@ -315,6 +316,15 @@ class User {
         () => document.documentElement.scrollWidth <= innerWidth,
       ),
       "the page is wider than a phone",
+    );
+    assert.deepEqual(
+      await page.evaluate(() =>
+        [...document.querySelectorAll(".table")]
+          .filter((table) => table.scrollWidth > table.clientWidth)
+          .map((table) => table.textContent),
+      ),
+      [],
+      "a table scrolls sideways on a phone",
     );
     await page.setViewportSize(size);
   }

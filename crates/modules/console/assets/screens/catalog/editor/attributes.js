@@ -2,9 +2,8 @@
 import { parseJson, Problem } from "../../../lib/api.js";
 import { fill, h } from "../../../lib/dom.js";
 import { inWords } from "../../../lib/format.js";
-import { input } from "../../../lib/forms.js";
+import { input, optionsOf, suggestions } from "../../../lib/forms.js";
 import { button } from "../../../lib/ui.js";
-import { optionsOf, suggestions } from "./controls.js";
 
 /** @typedef {Record<string, any>} Attributes */
 

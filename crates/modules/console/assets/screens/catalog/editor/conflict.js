@@ -4,6 +4,7 @@ import { inWords, plural, words } from "../../../lib/format.js";
 import { formDialog } from "../../../lib/forms.js";
 import { shop } from "../../../lib/shop.js";
 import { badge, notice, table } from "../../../lib/ui.js";
+import { Tree } from "../../categories/model.js";
 import { labelOf } from "../fields.js";
 import { someOf, variantName } from "../product.js";
 import { saleTerms } from "../sale.js";
@@ -56,11 +57,15 @@ const translated = (translations = {}) =>
     ]),
   );
 
-/** Returns the text of each field by its label. The list of categories is saved as a whole. @param {Fields} product @returns {Values} */
-const describeProduct = (product) =>
+/** Returns the text of each field by its label. The list of categories is saved as a whole.
+ * @param {Fields} product @param {Tree} tree @returns {Values} */
+const describeProduct = (product, tree) =>
   Object.fromEntries([
     ...labeled(fieldsOf(product)),
-    ["Categories", product.categories.join(", ")],
+    [
+      "Categories",
+      [...product.categories].map((key) => tree.title(key)).join(", "),
+    ],
     ...named(product.attributes, "attribute"),
     ...named(product.private_attributes, "private attribute"),
     ...translated(product.translations),
@@ -99,8 +104,9 @@ const compare = (was, is, wanted) =>
       isBoth: !wanted || wanted[label] !== was[label],
     }));
 
-/** Lists their changes. Variants with the same change share a line. @param {Product} base @param {Product} current @param {Request} request */
-function differences(base, current, { after, entries }) {
+/** Lists their changes. Variants with the same change share a line.
+ * @param {Product} base @param {Product} current @param {Request} request @param {Tree} tree */
+function differences(base, current, { after, entries }, tree) {
   /** @type {Map<string, Difference>} */
   const found = new Map();
   /** @param {Omit<Difference, "variants">} difference @param {string} [variant] */
@@ -110,9 +116,9 @@ function differences(base, current, { after, entries }) {
     if (variant) found.get(key)?.variants.push(variant);
   }
   for (const difference of compare(
-    describeProduct(base),
-    describeProduct(current),
-    describeProduct(after),
+    describeProduct(base, tree),
+    describeProduct(current, tree),
+    describeProduct(after, tree),
   ))
     add(difference);
 
@@ -190,10 +196,10 @@ function translationWarnings(base, current, patch) {
 
 /** Asks whether to save on top of their changes, unless these concern only fields that the form does not have.
  * @param {Product} base @param {Product} current @param {Request} request */
-export const mayOverwrite = (base, current, request) =>
+export const mayOverwrite = async (base, current, request) =>
   ask(
     "product",
-    differences(base, current, request),
+    differences(base, current, request, await Tree.load()),
     translationWarnings(base, current, request.patch),
     base.variants.length,
   );

@@ -93,16 +93,6 @@ export function entry(attributes, add) {
   return control;
 }
 
-let lists = 0;
-
-/** Creates a list of suggestions. A control refers to its `id`. @param {string[]} values */
-export const suggestions = (values) =>
-  h("datalist", { id: `suggestions-${++lists}` }, optionsOf(values));
-
-/** @param {string[]} values */
-export const optionsOf = (values) =>
-  values.map((value) => h("option", { value }));
-
 /** Disables the controls of a part unless the user may edit products. @param {HTMLElement} part */
 export const lockForReaders = (part) =>
   can("catalog:write") ? part : h("fieldset", { disabled: true }, part);

@@ -7,8 +7,13 @@ import { marketChoices, shop } from "../../../lib/shop.js";
 import { card, region } from "../../../lib/ui.js";
 import { unlessEnded } from "../sale.js";
 import { FOR_SALE, sharedField, VARIES } from "./controls.js";
-import { inMarket, MARKET_CELLS, parseCell } from "./draft.js";
-import { dateFields, reductionWarning, savedSales } from "./sales.js";
+import { inMarket, parseCell } from "./draft.js";
+import {
+  dateFields,
+  reductionWarning,
+  SALE_DATES,
+  savedSales,
+} from "./sales.js";
 import { variantTable } from "./variants.js";
 
 /** @typedef {import("../../../lib/shop.js").Market} Market */
@@ -117,7 +122,11 @@ function marketPanel(view, draft, market) {
       },
     });
   const table = variantTable(draft, {
-    columns: () => MARKET_CELLS.map((kind) => inMarket(kind, key)),
+    columns: () =>
+      ["regular_price", "sale_price", "enabled"].map((kind) =>
+        inMarket(kind, key),
+      ),
+    moreColumns: SALE_DATES.map((kind) => inMarket(kind, key)),
     placeholder,
   });
   const element = h(

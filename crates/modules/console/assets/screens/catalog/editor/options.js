@@ -1,9 +1,9 @@
 // The options of a product, such as size and color, with their values.
 import { fill, h } from "../../../lib/dom.js";
 import { number } from "../../../lib/format.js";
-import { field, input } from "../../../lib/forms.js";
+import { field, input, suggestions } from "../../../lib/forms.js";
 import { button, notice, toast } from "../../../lib/ui.js";
-import { entry, follow, suggestions } from "./controls.js";
+import { entry, follow } from "./controls.js";
 import { MAX_OPTIONS, MAX_VARIANTS, valuesOf } from "./draft.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */

@@ -157,6 +157,9 @@ function marketEntryOf(row, { key, decimals }, attemptCell) {
     enabled: cells.enabled === "true",
   };
   const patch = patchOf({ enabled: true, ...stored }, after);
+  // Unless it is told otherwise, the server keeps a new variant out of a market that sells none of the others.
+  if (!row.stored && part.origin?.enabled === false)
+    patch.enabled = after.enabled;
   const sale = saleOf(part, attempt, decimals);
   if (!isSameSale(sale, stored?.sale)) patch.sale = sale;
   return { after: { ...after, sale }, patch };

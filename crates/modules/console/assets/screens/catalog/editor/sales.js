@@ -10,22 +10,24 @@ import { inMarket } from "./draft.js";
 /** @typedef {import("../product.js").Product} Product */
 /** @typedef {import("./draft.js").Draft} Draft */
 
-/** @param {Draft} draft @param {string} [market] */
-export const dateFields = (draft, market) =>
-  h(
+export const SALE_DATES = ["sale_starts_at", "sale_ends_at"];
+
+/** The dates appear with the first sale price. They then stay, because a half-typed one would block the form unseen.
+ * @param {Draft} draft @param {string} [market] */
+export function dateFields(draft, market) {
+  const [start, end] = SALE_DATES.map((kind) => inMarket(kind, market));
+  const element = h(
     "div",
-    { class: "columns" },
-    dateField(
-      draft,
-      inMarket("sale_starts_at", market),
-      "In your local time. Empty to start now.",
-    ),
-    dateField(
-      draft,
-      inMarket("sale_ends_at", market),
-      "In your local time. Empty for no end.",
-    ),
+    { class: "columns dates", hidden: true },
+    dateField(draft, start, "In your local time. Empty to start now."),
+    dateField(draft, end, "In your local time. Empty for no end."),
   );
+  const cells = [inMarket("sale_price", market), start, end];
+  follow(draft, "cells", () => {
+    element.hidden &&= cells.every((cell) => draft.common(cell) === "");
+  });
+  return element;
+}
 
 /** A date control shows no placeholder, so its hint says when the variants differ.
  * @param {Draft} draft @param {string} cell @param {string} text */

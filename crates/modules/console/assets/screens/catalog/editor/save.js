@@ -232,7 +232,6 @@ function mistakesOf(error, draft, entries, isUnknown) {
     }
     if (!pointer.startsWith("/categories"))
       return { cell: pointer.slice(1), message };
-    const isMain = pointer === "/categories/0" && draft.fields.category.trim();
-    return { cell: isMain ? "category" : "further_categories", message };
+    return { cell: "category", message };
   });
 }

@@ -36,15 +36,6 @@ const CONTROLS = {
   enabled: (name) => select(name, FOR_SALE),
 };
 
-/** The columns that are hidden at first, unless the variants differ in one of them. */
-const MORE_COLUMNS = [
-  "sale_starts_at",
-  "sale_ends_at",
-  "cost",
-  "weight_grams",
-  "enabled",
-];
-
 /** Tells whether the product needs a table. @param {Draft} draft */
 export const hasVariants = (draft) =>
   draft.rows.length > 1 || draft.usedOptions.length > 0;
@@ -58,16 +49,23 @@ export const hasQuantity = (draft) =>
   can("catalog:write") && can("stock:read") && draft.kept.some(isCounted);
 
 /** @param {Draft} draft
- * @param {{ columns: () => string[], isMain?: boolean, placeholder?: (row: Row, cell: string) => string }} layout Only the main table has
- *   images and further columns, and adds or removes variants. */
-export function variantTable(draft, { columns, isMain, placeholder }) {
+ * @param {{ columns: () => string[], moreColumns: string[], isMain?: boolean, placeholder?: (row: Row, cell: string) => string }} layout
+ *   Each of `moreColumns` is hidden at first, unless the variants differ in it or are all off sale. Only the main table has images,
+ *   and adds or removes variants. */
+export function variantTable(
+  draft,
+  { columns, moreColumns, isMain, placeholder },
+) {
   const element = h("div", { class: "stack" });
   // A page that cannot be edited has no buttons, so it cannot turn pages.
   const size = can("catalog:write") ? PAGE_SIZE : MAX_VARIANTS;
   let first = 0;
-  let showsAll =
-    draft.common("enabled") === "false" ||
-    MORE_COLUMNS.some((cell) => draft.common(cell) === undefined);
+  let showsAll = false;
+  const needed = new Set(
+    moreColumns.filter((cell) =>
+      [undefined, "false"].includes(draft.common(cell)),
+    ),
+  );
   /** @type {(() => void)[]} Each one copies a cell to its control. */
   let updates = [];
   const more = checkbox("Show more columns", {
@@ -182,7 +180,10 @@ export function variantTable(draft, { columns, isMain, placeholder }) {
     element.hidden = !hasVariants(draft);
     if (element.hidden) return void fill(element);
     if (first >= draft.rows.length) first = 0;
-    const cells = [...columns(), ...(isMain && showsAll ? MORE_COLUMNS : [])];
+    const cells = [
+      ...columns(),
+      ...moreColumns.filter((cell) => showsAll || needed.has(cell)),
+    ];
     const { missing } = draft;
     const head = h(
       "tr",
@@ -213,23 +214,23 @@ export function variantTable(draft, { columns, isMain, placeholder }) {
         ),
       ),
       draft.rows.length > size && pager(first, draft.rows.length, turn),
-      isMain &&
+      h(
+        "div",
+        { class: "row" },
         h(
-          "div",
-          { class: "row" },
-          h(
-            "span",
-            { class: "muted grow" },
-            plural(draft.kept.length, "variant"),
-          ),
-          missing > 0 &&
-            button(
-              `Add ${plural(missing, "missing combination")}`,
-              () => draft.addMissing(),
-              { small: true },
-            ),
-          more,
+          "span",
+          { class: "muted grow" },
+          plural(draft.kept.length, "variant"),
         ),
+        isMain &&
+          missing > 0 &&
+          button(
+            `Add ${plural(missing, "missing combination")}`,
+            () => draft.addMissing(),
+            { small: true },
+          ),
+        more,
+      ),
     );
     for (const update of updates) update();
   }
@@ -244,7 +245,7 @@ export function variantTable(draft, { columns, isMain, placeholder }) {
   draft.addEventListener("cells", () => updates.forEach((update) => update()));
   /** Shows the control of a cell. @param {Row} row @param {string} cell */
   function reveal(row, cell) {
-    showsAll ||= MORE_COLUMNS.includes(cell);
+    needed.add(cell);
     turn(draft.rows.indexOf(row));
   }
   return Object.assign(element, { reveal });

@@ -1,6 +1,7 @@
 // The part of the import dialog in which the user says what each column means.
 import { h } from "../../../lib/dom.js";
 import { field, select } from "../../../lib/forms.js";
+import { marketChoices } from "../../../lib/shop.js";
 import { button } from "../../../lib/ui.js";
 import { FORMATS } from "./report.js";
 
@@ -28,6 +29,11 @@ const FIELDS = {
   slug: "URL handle",
   seo_title: "Page title",
   seo_description: "Meta description",
+};
+const MARKET_FIELDS = {
+  price: "Price",
+  compare_at: "Compare-at price",
+  enabled: "For sale",
 };
 
 /** Creates the controls for one choice of files. @param {() => unknown} onChange */
@@ -95,8 +101,21 @@ function choices(header) {
   const name = header.replaceAll(/^.*:|\(product\..*|=/g, "").trim();
   return select("map", {
     ...FIELDS,
+    ...(header.includes(" / ") && marketFields()),
     [`attribute:${name.toLowerCase()}`]: "Public attribute",
     [`private:${name.toLowerCase()}`]: "Private attribute",
     [`option:${name}`]: "Option",
   });
+}
+
+/** Lists the fields for a column of Shopify such as `Price / Sweden`. */
+function marketFields() {
+  return Object.fromEntries(
+    Object.entries(marketChoices()).flatMap(([key, market]) =>
+      Object.entries(MARKET_FIELDS).map(([name, label]) => [
+        `${name}:${key}`,
+        `${label} in ${market}`,
+      ]),
+    ),
+  );
 }

@@ -220,4 +220,30 @@ exports.supplier = async (user) => {
   await user.press("Done");
   assert.equal((await product("old-vase")).status, "archived");
   assert.deepEqual((await product("bowl")).attributes, { maker: "Acme" });
+
+  await user.api("PUT", "/v1/markets/se", { currency: "SEK" });
+  await page.reload();
+  await user.press("Import");
+  await page.locator("[type=file]").setInputFiles({
+    name: "products_export.csv",
+    mimeType: "text/csv",
+    buffer: Buffer.from(
+      "Handle,Title,Body (HTML),Variant Price,Included / Sweden,Price / Sweden,Compare At Price / Sweden\nring,Ring,,99,false,1199,1399\n",
+    ),
+  });
+  await user.sees("were not imported");
+  await page.getByText("Map columns", { exact: true }).click();
+  await column("Included / Sweden").selectOption("For sale in se (SEK)");
+  await column("Price / Sweden").selectOption("Price in se (SEK)");
+  await column("Compare At Price / Sweden").selectOption(
+    "Compare-at price in se (SEK)",
+  );
+  await user.row(/Ring.*1,399.00/).waitFor();
+  await user.press("Import now");
+  await user.press("Done");
+  const { se } = (await product("ring?details=true")).variants[0].markets;
+  assert.deepEqual(
+    [se.enabled, se.regular_price, se.sale.price],
+    [false, 139900, 119900],
+  );
 };

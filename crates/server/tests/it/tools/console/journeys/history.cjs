@@ -40,6 +40,7 @@ exports.history = async (user) => {
 
   await signInAs(user, "Ada", ["catalog:write", "stock:write"]);
   await user.open(`catalog/${id}`);
+  await user.press("Show Search engine listing");
   await user.fill({
     "Regular price": 600,
     "Page title": HOSTILE,
@@ -88,20 +89,26 @@ exports.history = async (user) => {
   );
   assert.equal((await user.api("GET", "/v1/stock/LAMP")).on_hand, 7);
 
-  await user.press("Undo", entry(/Ben.*€600.00 → €660.00/));
+  await user.sees("Partly undone", entry("Ada"));
+  const undo = entry(/Ben.*€600.00 → €660.00/);
+  await user.press("Undo", undo);
   await user.saves(() => user.confirm("Undo now"));
+  await user.sees(/^Undone$/, undo);
+  assert.equal(await user.button("Undo", undo).count(), 0);
   assert.equal((await user.variant("LAMP")).regular_price, 60_000);
 
   await user.press("Delete");
   await user.confirm("Delete");
   await user.link("New product").waitFor();
   await user.link("Activity").click();
-  await user.link("Ada").waitFor();
+  await user
+    .row(/Updated Lamp.*Regular price.*Stock.*Ada.*(now|ago)/)
+    .waitFor();
   await user.audit();
   await user.link("Ben").first().click();
-  await user.link("Deleted a product").waitFor();
+  await user.link("Deleted Desk lamp").waitFor();
   await user.link("Ada").waitFor({ state: "detached" });
-  await user.link("Deleted a product").click();
+  await user.link("Deleted Desk lamp").click();
   await user.link("Desk lamp").click();
   await user.sees("This product was deleted");
   await user.audit();
@@ -111,6 +118,10 @@ exports.history = async (user) => {
   const url = await user.until(route, ({ images }) => images[0]?.url);
   assert.ok((await fetch(new URL(url, user.base))).ok);
   assert.equal((await user.api("GET", "/v1/stock/LAMP")).on_hand, 7);
+  await user.link("Activity").click();
+  await user.link("Deleted Desk lamp").click();
+  await user.sees(/^Undone$/, page.locator(".subtitle"));
+  assert.equal(await user.button("Restore").count(), 0);
 };
 
 exports.wrongFile = async (user) => {

@@ -91,7 +91,19 @@ exports.marketSettings = async (user) => {
   await page.locator("[name=follows_sales][aria-invalid]").waitFor();
   await user.audit();
   await choose(user, "Your shop’s sales", "true");
-  await user.confirm("Save");
+
+  // The first rate is confirmed by its prices, which are those that the server then charges.
+  await user.fill({ [RATE]: "0.0001" });
+  await user.press("Save");
+  await user.row(/Shirt.*€29.00.*CHF\s0.01/).waitFor();
+  await user.audit();
+  await user.confirm("Cancel");
+  await user.sees("nothing was saved");
+  assert.equal((await user.api("GET", "/v1/markets/ch")).status, "draft");
+  await user.fill({ [RATE]: "0,94" });
+  await user.press("Save");
+  await user.row(/Shirt.*€29.00.*CHF\s27.90/).waitFor();
+  await user.press("Use these prices");
   await user.row(/Public.*1 EUR = 0.94 CHF/).waitFor();
   await user.audit();
   assert.deepEqual(await prices(user, "ch"), [2790, 3690]);
@@ -133,6 +145,15 @@ exports.marketSettings = async (user) => {
   await user.row("Own prices only").waitFor();
   assert.deepEqual(await prices(user, "ch"), []);
 
+  // A market that is already public gets the same question with its first rate.
+  await user.press("Edit");
+  await user.fill({ [RATE]: "0.945" });
+  await user.press("Save");
+  await user.row(/Shirt.*CHF\s27.41/).waitFor();
+  await user.press("Use these prices");
+  await user.row("1 EUR = 0.945 CHF").waitFor();
+  assert.deepEqual(await prices(user, "ch"), [2741, 3686]);
+
   await user.press("Add market");
   await user.fill({ Code: "ch", Currency: "CHF" });
   await user.press("Add as a draft");
@@ -144,7 +165,9 @@ exports.marketPrices = async (user) => {
   const entry = (hasText) => page.locator(".history li").filter({ hasText });
   const { id, variants } = await openAbroad(user);
   await user.open(`catalog/${id}`);
+  await user.press("Show Markets");
   await suggests(user, "Regular price (ch) of S", "27.90");
+  assert.equal(await page.locator("[type=datetime-local]:visible").count(), 0);
   await choose(user, "Market", "jp");
   await suggests(user, "Regular price (jp)", "No price");
   assert.equal(await page.locator("form.edited").count(), 0);
@@ -249,4 +272,55 @@ exports.marketActions = async (user) => {
   await user.press("Undo");
   await user.confirm("Undo now");
   assert.deepEqual(await prices(user, "ch"), [2790, 3690]);
+};
+
+exports.raisingSale = async (user) => {
+  const { page } = user;
+  const { id, variants } = await openAbroad(user);
+  await user.api("PATCH", `/v1/variants/${variants[0].id}`, {
+    sale: { price: 1400 },
+  });
+  await user.api("POST", "/v1/products", {
+    name: "Cap",
+    sku: "CAP",
+    status: "active",
+    regular_price: 1000,
+  });
+  const shirt = control(user, "Include Shirt");
+  await user.open("catalog");
+  await control(user, "Select this page").check();
+  await user.press("Start a sale");
+  await control(user, "Sale start").fill("2090-01-01T00:00");
+  await user.fill({ "Discount in percent": 60 });
+  await user.row(/Rises at once · SHIRT-S: €14.00 → €29.00/).waitFor();
+  await user.button("Change 1 variant").waitFor();
+  assert.equal(await shirt.isChecked(), false);
+  await user.audit();
+  await shirt.check();
+  await user.sees("Shoppers would pay more at once");
+
+  await user.fill({ "Discount in percent": 10, "Sale start": "" });
+  await choose(user, "Market", "ch");
+  await user
+    .row(/Rises at once · SHIRT-S in ch: CHF\s12.90 → CHF\s25.11/)
+    .waitFor();
+  assert.equal(await shirt.isChecked(), false);
+  // Once the discount is large enough, the product is included again.
+  await user.fill({ "Discount in percent": 60 });
+  await user.button("Change 3 variants").waitFor();
+  await user.fill({ "Discount in percent": 10 });
+  await user.confirm("Change 1 variant");
+  assert.deepEqual(await prices(user, "ch"), [1290, 3690]);
+
+  // The editor can also put a new size on sale in a market that sells no other.
+  const markets = { ch: { enabled: false } };
+  await user.api("PATCH", `/v1/products/${id}`, {
+    variants: variants.map(({ sku }) => ({ sku, markets })),
+  });
+  await user.open(`catalog/${id}`);
+  await page.getByPlaceholder("Add another").click();
+  await user.types("L\nXL\n");
+  await choose(user, "For sale (ch) of XL", "true");
+  await user.saves();
+  assert.deepEqual(await prices(user, "ch"), [3690]);
 };

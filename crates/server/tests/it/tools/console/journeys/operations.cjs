@@ -3,8 +3,12 @@ const assert = require("node:assert/strict");
 const { HOSTILE } = require("../user.cjs");
 
 exports.health = async (user) => {
+  await user.until("/v1/jobs?queue=invoices", ({ items }) =>
+    ["completed", "dead"].includes(items[0]?.state),
+  );
   await user.signIn();
-  await user.sees("1 background job failed for good");
+  await user.settle();
+  assert.equal(await user.page.locator(".notice.warn").count(), 0);
   await user.assertSmallDownload();
   // The overview's only charts are those of the sales.
   await user.sees("Returned", user.page.locator(".sales-charts"));
@@ -29,7 +33,11 @@ exports.health = async (user) => {
     /^[1-9][\d.]+ req\/s$/,
     user.page.locator("figcaption", { hasText: "Requests" }).first(),
   );
-  assert.equal(await user.page.getByRole("figure").count(), 6);
+  await user.sees(
+    /^[1-9][\d.,]* MB$/,
+    user.page.locator("figcaption", { hasText: "Memory" }),
+  );
+  assert.equal(await user.page.getByRole("figure").count(), 9);
   await user.sees(
     "Healthy",
     user.page.getByRole("listitem").filter({ hasText: "Database" }),
@@ -184,6 +192,8 @@ exports.jobs = async (user) => {
       reason: "permanent",
     });
   }
+  await user.open("overview");
+  await user.sees(/background jobs? failed for good/);
   await user.open("jobs/dead?queue=legacy");
   await user.press("Discard", user.row("fax"));
   await user.confirm("Discard");

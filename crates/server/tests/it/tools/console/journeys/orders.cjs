@@ -139,8 +139,10 @@ exports.morning = async (user) => {
   ];
   await signInAsStaff(user);
   await user.sees("6 orders to ship");
+  await user.press("Menu");
   await user.link("Orders 6 to ship").waitFor();
   await user.audit();
+  await user.press("Menu");
 
   await user.completes(
     "get a pick list",
@@ -169,11 +171,14 @@ exports.morning = async (user) => {
   await page.keyboard.press("Escape");
   await user.sees("Nothing is left to pick");
 
+  await user.press("Menu");
   await user.link("Orders 1 to ship").click();
+  await user.link("Inventory").waitFor({ state: "hidden" });
   await page.getByLabel("Select #1006").check();
   await user.press("Ship 1 order");
   await user.confirm("Ship");
   await user.sees("Nothing to ship");
+  await user.press("Menu");
   await user.link("Orders").waitFor();
   await user.button("Clear").waitFor({ state: "detached" });
   const { items } = await user.api("GET", "/v1/stock?sku=LAMP&sku=MUG&sku=TEA");
@@ -214,6 +219,7 @@ exports.orderHistory = async (user) => {
   await page.waitForURL("**/#/orders");
   await finds("#1001", /^#1001$/);
   await finds("web-7", /^WEB-7$/);
+  await finds("b-7", /^WEB-7$/);
   await finds("mug", /^#1001$/, /script/);
   await finds(BARCODES.TEA, /script/);
   await user.audit();
@@ -255,6 +261,7 @@ exports.orderHistory = async (user) => {
     /^Paid /,
     /^Checkout started /,
   );
+  await user.sees(/^1 × MUG/, user.page.locator(".order-page dl"));
   await user.audit();
   await user.open("orders/canceled");
   await shows(user, "td .order-head a", /^#1001$/);
@@ -296,4 +303,22 @@ exports.orderSizes = async (user) => {
   await user.open("inventory/delivery");
   await user.fill({ "Add a product": "linen" });
   await shows(user, ".stock-choices button", ...sizes);
+};
+
+exports.orderLink = async (user) => {
+  await fillShop(user);
+  const idOf = (route) => route.split("/").at(-1);
+  const named = idOf(await order(user, "#7/a&b", { MUG: 1 }));
+  const unnamed = idOf(await order(user, undefined, { TEA: 1 }));
+  await signInAsStaff(user);
+
+  await user.open(`orders/${named}`);
+  assert.equal(
+    await user.link("View in shop").getAttribute("href"),
+    `https://shop.example/orders/%237%2Fa%26b?id=${named}`,
+  );
+  await user.audit();
+  await user.open(`orders/${unnamed}`);
+  await user.sees(unnamed);
+  assert.equal(await user.link("View in shop").count(), 0);
 };

@@ -43,27 +43,25 @@ const post = (page, url, body) =>
 
 exports.firstOwner = async (user) => {
   const { page } = user;
-  async function create(name, email) {
-    await page.goto(process.env.OWNER_LINK);
-    await user.sees("Create your account");
-    assert.doesNotMatch(page.url(), /owner=/);
-    await user.audit();
-    await user.fill({
-      Name: name,
-      Email: email,
-      "New password": PASSWORD,
-      "Repeat the new password": PASSWORD,
-    });
-    await user.press("Create and sign in");
-  }
-  await create("Olga", "olga@shop.example");
+  await page.goto(process.env.OWNER_LINK);
+  await user.sees("Create your account");
+  assert.doesNotMatch(page.url(), /owner=/);
+  await user.audit();
+  await user.fill({
+    Name: "Olga",
+    Email: "olga@shop.example",
+    "New password": PASSWORD,
+    "Repeat the new password": PASSWORD,
+  });
+  await user.press("Create and sign in");
   await user.sees("Olga", page.locator(".caller"));
   await user.link("Audit log").click();
   await user.sees("Became the first owner");
   await signOut(user);
 
-  await create("Eve", "eve@shop.example");
-  await user.sees("link ended when its server stopped");
+  await page.goto(process.env.OWNER_LINK);
+  await user.sees("This link is no longer valid");
+  await user.audit();
 };
 
 exports.editor = async (user) => {

@@ -23,6 +23,7 @@ async function type(user, label, keys) {
 
 async function createShirt(user, price) {
   await user.api("PUT", "/v1/shop", { currency: "EUR" });
+  await user.api("PUT", "/v1/categories/c17", { name: "Shirts" });
   await user.signIn();
   await user.link("Catalog").click();
   await user.completes(
@@ -32,7 +33,7 @@ async function createShirt(user, price) {
       await user.link("New product").click();
       await type(user, "Name", "Linen shirt");
       await type(user, "Regular price", price);
-      await type(user, "Category", "Shirts");
+      await control(user, "Category").selectOption("Shirts");
       for (const keys of ["Size\tS\nM\nL\n", "Color\tRed, Blue\n"]) {
         await user.press("Add option");
         await user.types(keys);
@@ -61,6 +62,37 @@ async function createShirt(user, price) {
   );
   return variants;
 }
+
+exports.productCategories = async (user) => {
+  await user.api("PUT", "/v1/shop", { currency: "EUR" });
+  await user.api("PUT", "/v1/categories/c1", { name: "Clothes" });
+  await user.api("PUT", "/v1/categories/c2", { name: "Hats", parent: "c1" });
+  await user.api("PUT", "/v1/categories/c3", { name: HOSTILE });
+  await user.signIn();
+  await user.open("catalog/new");
+  await user.fill({ Name: "Cap", "Regular price": 15 });
+  await control(user, "Category").selectOption({ label: "Clothes › Hats" });
+  await user.press("Add another");
+  await control(user, "Also listed in").selectOption({ label: HOSTILE });
+  await user.confirm("Add");
+  await user.press("New category");
+  await user.fill({ Name: "clothes" });
+  await user.press("Create", user.dialog);
+  await user.sees("is already the name of a category in this place");
+  await control(user, "Inside").selectOption({ label: "Clothes" });
+  await user.press("Create", user.dialog);
+  await user.sees("Choose Create again if you want both.");
+  await user.confirm("Create", { Name: "Summer" });
+  await user.button("Remove from Clothes › Summer").waitFor();
+  await user.audit();
+  await user.press(`Remove from ${HOSTILE}`);
+  await user.saves(() => user.press("Create product"));
+  assert.deepEqual((await productOf(user, "cap")).categories, [
+    "c2",
+    "c1/Summer",
+  ]);
+  assert.equal((await user.api("GET", "/v1/categories")).items.length, 4);
+};
 
 exports.shirt = async (user) => {
   const [first, second] = await createShirt(user, "49.50");
@@ -268,6 +300,7 @@ exports.sale = async (user) => {
   assert.deepEqual((await save()).sale, variant.sale);
 
   // A new sale does not get the dates of the ended one.
+  assert.equal(await control(user, "Sale start").isVisible(), false);
   await user.fill({ "Sale price": "19" });
   assert.deepEqual((await save()).sale, {
     price: 1900,
@@ -363,7 +396,6 @@ exports.variants = async (user) => {
     Name: "Cap",
     "Regular price": 15,
     Currency: "EUR",
-    Category: "Hats",
   });
   for (const keys of ["Size\tS, L\n", "Color\tRed,Blue\n"]) {
     await user.press("Add option");
@@ -450,7 +482,7 @@ exports.variants = async (user) => {
   // Proposed SKUs give way to those of other products, and sizes need no space after their commas.
   await user.api("PATCH", `/v1/variants/${variants[0].id}`, { sku: "BOOT-39" });
   await user.open("catalog/new");
-  await user.fill({ Name: "Boot", "Regular price": 90, Category: "Shoes" });
+  await user.fill({ Name: "Boot", "Regular price": 90 });
   await user.press("Add option");
   await user.types("Size\t38,39,40, 40,5\n");
   await user.press("Add attribute");
@@ -509,6 +541,7 @@ exports.description = async (user) => {
   await user.confirm("Add link", { Address: "example.com/care" });
   await editor.getByRole("link").waitFor();
   assert.equal(await page.getByLabel("Value of waterproof").inputValue(), "No");
+  await user.press("Show Search engine listing");
   await user.fill({
     "Page title": "A soft tee",
     "Value of vegan": "Yes",

@@ -110,7 +110,10 @@ exports.rule = async (user) => {
   await user.sees("No other active products");
   assert.equal(await ruleOf(user), undefined);
   await user.link("Activity").click();
-  await user.link("Updated a category").first().click();
+  await user.page
+    .getByRole("link", { name: "Updated the category" })
+    .first()
+    .click();
   await user.sees("Price is at most €19.50, width is at least 100.5.");
   await user.press("Undo");
   await user.press("Undo now");

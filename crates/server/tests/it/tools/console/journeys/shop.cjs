@@ -169,7 +169,6 @@ exports.conflict = async (user) => {
     SKU: "MUG-1",
     "Regular price": "0.299",
     Currency: "eur",
-    Category: "kitchen",
   });
   await user.press("Create product");
   await user.sees("must have at most 2 decimal places");

@@ -505,6 +505,7 @@ exports.categories = async (user) => {
   await user.api("PUT", "/v1/categories/Odd", {
     name: HOSTILE,
     description: HOSTILE,
+    position: 2,
   });
   const entry = (hasText) => page.locator(".entries li").filter({ hasText });
   const inTree = (name) =>

@@ -107,6 +107,7 @@ exports.translatedProduct = async (user) => {
   const save = () => patchSentBy(user, () => user.saves());
   await user.signIn();
   await user.open(`catalog/${tent.id}`);
+  await user.press("Show Translations");
   assert.deepEqual(
     await control(user, "Name in Arabic").evaluate(({ lang, dir }) => [
       lang,
@@ -222,6 +223,14 @@ exports.translator = async (user) => {
   await user.signIn();
   await user.link("Translations").click();
   await user.sees("Outdated", user.page.locator(".worksheet"));
+  await user.sees("0 of 6 texts translated");
+  const search = control(user, "Search the texts");
+  await search.fill("LAMP");
+  await search.press("Enter");
+  await user.link("Tent").waitFor({ state: "detached" });
+  await user.link("Lamp").waitFor();
+  await search.clear();
+  await user.link("Tent").waitFor();
   await user.audit();
 
   await control(user, "Name in French").first().focus();
@@ -237,6 +246,7 @@ exports.translator = async (user) => {
   assert.equal(await control(user, "State").inputValue(), "");
   await keyboard.press("Control+s");
   await user.sees("3 translations saved");
+  await user.sees("3 of 6 texts translated");
   const texts = await french(user, tent);
   assert.equal(texts.description_html, "<p>For <b>deux</b></p>");
   assert.deepEqual(texts.outdated ?? [], []);
@@ -293,7 +303,8 @@ exports.translator = async (user) => {
     "Description in French": "Mien",
     "color: a in French": "Mien",
   });
-  for (const index of [0, 1])
+  // The products come first, and the category after them.
+  for (const index of [0, 2])
     await control(user, "Name in French").nth(index).fill("Mien");
   await colleagueWrites(HOSTILE);
   await keyboard.press("Control+s");
