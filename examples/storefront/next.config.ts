@@ -1,7 +1,8 @@
 import type { NextConfig } from "next";
+import createNextIntlPlugin from "next-intl/plugin";
 import { PREFIXES } from "./lib/prefix";
 
-export default {
+const config: NextConfig = {
   // Next.js remembers expired tags only in memory, so a cache on disk would bring old prices back after a restart.
   experimental: { isrFlushToDisk: false },
   // Search engines read `hreflang` and canonical links only in the head, so metadata must not be streamed into the body.
@@ -12,4 +13,6 @@ export default {
       { source: `/(${pattern})`, destination: "/" },
       { source: `/(${pattern})/:path+`, destination: "/:path+" },
     ]),
-} satisfies NextConfig;
+};
+
+export default createNextIntlPlugin()(config);

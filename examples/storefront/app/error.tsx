@@ -1,12 +1,15 @@
 "use client";
 
+import { useTranslations } from "next-intl";
+
 export default function ErrorPage({ retry }: { retry: () => void }) {
+  const t = useTranslations("Error");
   return (
     <div className="panel narrow">
-      <h1>Something went wrong</h1>
-      <p>Please try again in a moment.</p>
+      <h1>{t("title")}</h1>
+      <p>{t("advice")}</p>
       <button className="button" onClick={() => retry()}>
-        Try again
+        {t("retry")}
       </button>
     </div>
   );

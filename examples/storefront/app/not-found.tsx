@@ -1,11 +1,13 @@
+import { useTranslations } from "next-intl";
 import { Link } from "@/components/link";
 
 export default function NotFound() {
+  const t = useTranslations("NotFound");
   return (
     <div className="panel narrow">
-      <h1>We can’t find that page</h1>
+      <h1>{t("title")}</h1>
       <Link className="button" href="/search">
-        Browse all products
+        {t("browse")}
       </Link>
     </div>
   );

@@ -1,4 +1,5 @@
 import { connection } from "next/server";
+import { getTranslations } from "next-intl/server";
 import type { Category } from "stanchion-client";
 import { Link } from "@/components/link";
 import { Photo } from "@/components/photo";
@@ -12,6 +13,7 @@ export const generateMetadata = async () => ({ alternates: await alternates("/")
 export default async function HomePage() {
   // This keeps the build from calling Stanchion.
   await connection();
+  const t = await getTranslations("Home");
   const [featured, newest, menu] = await Promise.all([
     search({ category: [FEATURED_CATEGORY], in_stock: true, limit: 7 }),
     search({ sort: "newest", limit: 8 }),
@@ -22,10 +24,10 @@ export default async function HomePage() {
     <>
       <section className="hero">
         <div>
-          <h1>Good things for every day</h1>
-          <p>Well-made goods for the kitchen table, the open road and everywhere in between.</p>
+          <h1>{t("title")}</h1>
+          <p>{t("intro")}</p>
           <Link className="button" href="/search">
-            Shop all products
+            {t("allProducts")}
           </Link>
         </div>
         <div className="highlights">
@@ -41,7 +43,7 @@ export default async function HomePage() {
       )}
       {menu.length > 0 && (
         <section className="shelf">
-          <h2>Shop by category</h2>
+          <h2>{t("byCategory")}</h2>
           <div className="tiles">
             {menu.slice(0, 6).map((category) => (
               <CategoryTile key={category.key} category={category} />
@@ -49,7 +51,7 @@ export default async function HomePage() {
           </div>
         </section>
       )}
-      <Shelf title="New arrivals" items={newest.items} href="/search?sort=newest" />
+      <Shelf title={t("newArrivals")} items={newest.items} href="/search?sort=newest" />
     </>
   );
 }

@@ -1,7 +1,7 @@
 // Each language has its own sitemap, such as `/intl/fr/sitemap.xml`. Slugs are not translated, so they share the cached entries.
 import type { MetadataRoute } from "next";
 import { unstable_cache } from "next/cache";
-import { cacheOptions, getCategories, getView, LATEST, tags } from "@/lib/catalog";
+import { cacheOptions, getCacheVersion, getCategories, getView, LATEST, tags } from "@/lib/catalog";
 import { withPrefix } from "@/lib/prefix";
 import { categoryPath, productPath } from "@/lib/shop";
 import { shopUrl, stanchion } from "@/lib/stanchion";
@@ -11,7 +11,7 @@ const MAX_URLS = 50_000;
 
 /** Caches only the entries, because the complete products of a large catalog would push everything else out of the cache. */
 const getPage = unstable_cache(
-  async (cursor?: string) => {
+  async (_cacheVersion: string, cursor?: string) => {
     const { items, next_cursor } = await stanchion.listProducts({ limit: 200, cursor, headers: LATEST });
     const entries = items.map((product) => ({ url: productPath(product.slug), lastModified: product.updated_at }));
     return { entries, next: next_cursor ?? undefined };
@@ -24,9 +24,10 @@ export default async function sitemap() {
   const { locale } = await getView();
   const paths = ["/", ...(await getCategories()).map((category) => categoryPath(category.slug))];
   const entries: MetadataRoute.Sitemap = paths.map((path) => ({ url: path }));
+  const cacheVersion = await getCacheVersion([tags.lists]);
   let cursor: string | undefined;
   do {
-    const page = await getPage(cursor);
+    const page = await getPage(cacheVersion, cursor);
     entries.push(...page.entries);
     cursor = page.next;
   } while (cursor && entries.length <= MAX_URLS);

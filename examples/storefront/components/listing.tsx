@@ -1,11 +1,13 @@
 import { redirect } from "next/navigation";
+import { useTranslations } from "next-intl";
+import { getTranslations } from "next-intl/server";
 import type { ComponentProps } from "react";
 import type { Facet } from "stanchion-client";
-import { getCurrency, getDisplayLocale, search } from "@/lib/catalog";
+import { getCurrency, search } from "@/lib/catalog";
 import { localPath } from "@/lib/edition";
 import { type Filters, MAX_PAGE, PAGE_SIZE, SORTS } from "@/lib/filters";
 import { Link } from "./link";
-import { ProductGrid, Shelf } from "./product-grid";
+import { ProductGrid, Suggestions } from "./product-grid";
 import { RangeFilter } from "./range-filter";
 
 /** The products of a category or a search. One request returns them with their total and their facets. */
@@ -17,19 +19,26 @@ export async function Listing({ filters, category }: { filters: Filters; categor
   const pages = Math.min(Math.ceil(results.total / PAGE_SIZE), MAX_PAGE);
   // The list may have shrunk since the link was made.
   if (pages > 0 && page > pages) redirect(await localPath(filters.with("page", [`${pages}`])));
+  const t = await getTranslations();
   return (
     <div className="listing">
-      <nav className="filters" aria-label="Filters">
+      <nav className="filters" aria-label={t("Filters.title")}>
         <Choice href={filters.toggle("in_stock", "true")} aria-current={query.in_stock}>
-          In stock only
+          {t("Filters.inStock")}
         </Choice>
         <Choice href={filters.toggle("on_sale", "true")} aria-current={query.on_sale}>
-          On sale only
+          {t("Filters.onSale")}
         </Choice>
         {results.price_range && (
           <details open>
-            <summary>Price ({currency.code})</summary>
-            <RangeFilter name="price" filters={filters} min={results.price_range.min_decimal} max={results.price_range.max_decimal} />
+            <summary>{t("Filters.priceIn", { currency: currency.code })}</summary>
+            <RangeFilter
+              name="price"
+              title={t("Filters.price")}
+              filters={filters}
+              min={results.price_range.min_decimal}
+              max={results.price_range.max_decimal}
+            />
           </details>
         )}
         {results.facets.map((facet, index) => (
@@ -39,35 +48,29 @@ export async function Listing({ filters, category }: { filters: Filters; categor
       <div>
         <div className="row toolbar">
           <p role="status">
-            {results.total.toLocaleString(await getDisplayLocale())} {results.total === 1 ? "product" : "products"}
-            {results.corrected_words.map(({ from, to }) => `, with “${to}” instead of “${from}”`)}
-            {results.dropped_words.map((word) => `, without “${word}”`)}
+            {t("Listing.total", { count: results.total })}
+            {results.corrected_words.map(({ from, to }) => t("Listing.corrected", { from, to }))}
+            {results.dropped_words.map((word) => t("Listing.dropped", { word }))}
           </p>
-          <nav aria-label="Sort by">
+          <nav aria-label={t("Listing.sortBy")}>
             {SORTS.map(({ value, label }) => (
               <Choice key={label} href={filters.with("sort", value ? [value] : [])} aria-current={value === query.sort}>
-                {label}
+                {t(`Listing.sorts.${label}`)}
               </Choice>
             ))}
           </nav>
         </div>
         <ActiveFilters filters={filters} facets={results.facets} />
-        {results.total === 0 && (
-          <p className="panel">
-            {filters.isNarrowed ? "Nothing matches. Try other words or fewer filters." : "There is nothing here right now."}
-          </p>
-        )}
+        {results.total === 0 && <p className="panel">{filters.isNarrowed ? t("Listing.noMatch") : t("Listing.empty")}</p>}
         <ProductGrid items={results.items} />
         {pages > 1 && (
-          <nav className="chips pages" aria-label="Pages">
-            {page > 1 && <Link href={filters.with("page", [`${page - 1}`])}>Previous</Link>}
-            <span>
-              Page {page} of {pages}
-            </span>
-            {page < pages && <Link href={filters.with("page", [`${page + 1}`])}>Next</Link>}
+          <nav className="chips pages" aria-label={t("Listing.pages")}>
+            {page > 1 && <Link href={filters.with("page", [`${page - 1}`])}>{t("Listing.previous")}</Link>}
+            <span>{t("Listing.page", { page, pages })}</span>
+            {page < pages && <Link href={filters.with("page", [`${page + 1}`])}>{t("Listing.next")}</Link>}
           </nav>
         )}
-        <Shelf title="You might also like" items={results.similar} />
+        <Suggestions items={results.similar} />
       </div>
     </div>
   );
@@ -75,19 +78,21 @@ export async function Listing({ filters, category }: { filters: Filters; categor
 
 /** The URL has the original names and values, so their labels come from the facets. */
 function ActiveFilters({ filters, facets }: { filters: Filters; facets: Facet[] }) {
+  const t = useTranslations("Filters");
   const facetOf = (name: string) => facets.find((facet) => facet.name.toLowerCase() === name);
   const values = filters.selected.map(([name, value]) => ({
     href: filters.toggle(name, value),
     text: facetOf(name)?.values.find((other) => other.value.toLowerCase() === value.toLowerCase())?.label ?? value,
   }));
-  const limits = filters.limits.map(({ name, parameter, text }) => ({
-    href: filters.with(parameter, []),
-    text: `${facetOf(name)?.label ?? name} ${text}`,
+  const titleOf = (name: string) => (name === "price" ? t("price") : (facetOf(name)?.label ?? name));
+  const limits = filters.limits.map(({ name, bound, value }) => ({
+    href: filters.with(`${name}_${bound}`, []),
+    text: `${titleOf(name)} ${t(bound)} ${value}`,
   }));
   return (
     <div className="chips">
       {[...values, ...limits].map(({ href, text }) => (
-        <Choice key={href} href={href} aria-label={`Remove the filter ${text}`}>
+        <Choice key={href} href={href} aria-label={t("remove", { filter: text })}>
           {text} ×
         </Choice>
       ))}

@@ -1,3 +1,5 @@
+import { useTranslations } from "next-intl";
+import type { ReactNode } from "react";
 import type { Variant } from "stanchion-client";
 import { type Currency, getCurrency, getDisplayLocale } from "@/lib/catalog";
 import type { Session } from "@/lib/payment-provider";
@@ -19,13 +21,14 @@ export function reducedFrom({ price, lowest_prior_price: prior }: Variant) {
 }
 
 export function Price({ variant }: { variant: Variant }) {
+  const t = useTranslations("Price");
   const prior = reducedFrom(variant);
   return (
     <p className="price">
       <Money amount={variant.price.amount} />
       {prior && (
         <s>
-          <span className="visually-hidden">, was </span>
+          <span className="visually-hidden">, {t("was")} </span>
           <Money amount={prior.amount} />
         </s>
       )}
@@ -34,21 +37,25 @@ export function Price({ variant }: { variant: Variant }) {
 }
 
 export function Total({ lines, currency }: Pick<Session, "lines" | "currency">) {
+  const t = useTranslations("Price");
   return (
     <p className="row total">
-      Total <Money amount={lines.reduce((sum, line) => sum + line.amount, 0)} currency={currency} />
+      {t("total")} <Money amount={lines.reduce((sum, line) => sum + line.amount, 0)} currency={currency} />
     </p>
   );
 }
 
 /** A payment keeps its own currency, even if its page is opened in another country. */
-export function Receipt({ lines, currency }: Pick<Session, "lines" | "currency">) {
+export function Receipt({ lines, currency, note }: Pick<Session, "lines" | "currency"> & { note?: (sku: string) => ReactNode }) {
   return (
     <>
       <ul>
         {lines.map((line) => (
           <li key={line.sku} className="row">
-            {line.quantity} × {line.name} <Money amount={line.amount} currency={currency} />
+            <span>
+              {line.quantity} × {line.name} {note?.(line.sku)}
+            </span>
+            <Money amount={line.amount} currency={currency} />
           </li>
         ))}
       </ul>

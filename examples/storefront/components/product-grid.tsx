@@ -1,3 +1,4 @@
+import { useTranslations } from "next-intl";
 import type { SearchItem } from "stanchion-client";
 import { productPath } from "@/lib/shop";
 import { Link } from "./link";
@@ -18,14 +19,15 @@ export function ProductGrid({ items }: { items: SearchItem[] }) {
 
 /** A grid with a heading, or nothing if there are no items. */
 export function Shelf({ title, items, href }: { title: string; items: SearchItem[]; href?: string }) {
+  const t = useTranslations("Shelf");
   if (items.length === 0) return null;
   return (
     <section className="shelf">
       <div className="row">
         <h2>{title}</h2>
         {href && (
-          <Link className="link" href={href} aria-label={`View all: ${title}`}>
-            View all
+          <Link className="link" href={href} aria-label={t("viewAllOf", { title })}>
+            {t("viewAll")}
           </Link>
         )}
       </div>
@@ -34,7 +36,13 @@ export function Shelf({ title, items, href }: { title: string; items: SearchItem
   );
 }
 
+export function Suggestions({ items }: { items: SearchItem[] }) {
+  const t = useTranslations("Shelf");
+  return <Shelf title={t("related")} items={items} />;
+}
+
 function Card({ item }: { item: SearchItem }) {
+  const t = useTranslations();
   const { variant, price_range: range } = item;
   const isSoldOut = item.availability === "sold_out";
   return (
@@ -44,12 +52,10 @@ function Card({ item }: { item: SearchItem }) {
       {range.min === range.max ? (
         <Price variant={variant} />
       ) : (
-        <p className="price">
-          From <Money amount={range.min} />
-        </p>
+        <p className="price">{t.rich("Price.from", { price: () => <Money amount={range.min} /> })}</p>
       )}
-      {isSoldOut && <span className="badge">Sold out</span>}
-      {!isSoldOut && reducedFrom(variant) && <span className="badge sale">Sale</span>}
+      {isSoldOut && <span className="badge">{t("Product.availability.sold_out")}</span>}
+      {!isSoldOut && reducedFrom(variant) && <span className="badge sale">{t("Price.sale")}</span>}
     </Link>
   );
 }

@@ -1,20 +1,22 @@
 import Form from "next/form";
+import { getTranslations } from "next-intl/server";
 import { localPath } from "@/lib/edition";
 import { BOUNDS, type Filters, numberPattern } from "@/lib/filters";
 
-type Props = { name: string; title?: string; filters: Filters; min?: number | string | null; max?: number | string | null };
+type Props = { name: string; title: string; filters: Filters; min?: number | string | null; max?: number | string | null };
 
 /** Limits the price or a numeric attribute. `min` and `max` are the lowest and highest value on offer. */
-export async function RangeFilter({ name, title = name, filters, ...offered }: Props) {
+export async function RangeFilter({ name, title, filters, ...offered }: Props) {
+  const t = await getTranslations("Filters");
   return (
     <Form className="range" action={await localPath(filters.path)} prefetch={false} scroll={false}>
       {filters.besidesRange(name).map(([parameter, value], index) => (
         <input key={index} type="hidden" name={parameter} value={value} />
       ))}
-      {BOUNDS.map(({ bound, label }) => (
+      {BOUNDS.map((bound) => (
         <label key={bound}>
           <span className="visually-hidden">{title} </span>
-          {label}
+          {t(bound)}
           <input
             // The key resets the field when a link changes the filter.
             key={filters.limit(name, bound)}
@@ -24,12 +26,12 @@ export async function RangeFilter({ name, title = name, filters, ...offered }: P
             // With `type="number"`, some browsers turn "19,50" into 1950. A phone's decimal keypad may have no minus.
             inputMode={Number(offered.min) < 0 ? "text" : "decimal"}
             pattern={numberPattern(name)}
-            title="A number such as 1250 or 19.50"
+            title={t("numberHint")}
             autoComplete="off"
           />
         </label>
       ))}
-      <button aria-label={`Apply the ${title} range`}>Apply</button>
+      <button aria-label={t("applyRange", { name: title })}>{t("apply")}</button>
     </Form>
   );
 }

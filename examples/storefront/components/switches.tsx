@@ -1,25 +1,25 @@
 // Both switches use plain links. Those reload the layout, whose own links would otherwise stay in the old country and language.
+import { getTranslations } from "next-intl/server";
 import { getCountries, getDisplayLocale, getLocales } from "@/lib/catalog";
 import { getEdition } from "@/lib/edition";
-import { withPrefix } from "@/lib/prefix";
-import { HOME_NAME, LANGUAGE } from "@/lib/shop";
-import { LanguageLink } from "./language-link";
+import { LANGUAGE } from "@/lib/shop";
+import { CountryLink, LanguageLink } from "./switch-links";
 
-/** Leads to each country's home page, because the current product may not be for sale there. */
 export async function CountrySwitch() {
   const { market, locale } = await getEdition();
   const countries = (await getCountries().catch(console.error)) ?? [];
   if (countries.length === 0 && !market) return null;
+  const t = await getTranslations("Layout");
   const names = new Intl.DisplayNames(await getDisplayLocale(), { type: "region" });
   return (
     <details className="switch countries">
-      <summary>{market ? names.of(market.toUpperCase()) : HOME_NAME}</summary>
+      <summary>{market ? names.of(market.toUpperCase()) : t("noCountry")}</summary>
       <div>
-        <a href={withPrefix({ locale }, "/")}>{HOME_NAME}</a>
+        <CountryLink edition={{ locale }}>{t("noCountry")}</CountryLink>
         {countries.map(({ key, currency }) => (
-          <a key={key} href={withPrefix({ market: key, locale }, "/")}>
+          <CountryLink key={key} edition={{ market: key, locale }}>
             {names.of(key.toUpperCase())} ({currency})
-          </a>
+          </CountryLink>
         ))}
       </div>
     </details>
@@ -29,7 +29,6 @@ export async function CountrySwitch() {
 /** Shoppers look for their language under its own name, such as "Deutsch". */
 const ownName = (tag = LANGUAGE) => new Intl.DisplayNames(tag, { type: "language" }).of(tag);
 
-/** Stays on the page, because slugs and filters are the same in every language. */
 export async function LanguageSwitch() {
   const { market, locale } = await getEdition();
   const tags = (await getLocales().catch(console.error)) ?? [];

@@ -1,4 +1,5 @@
 // Reads the catalog through the cache of Next.js. `app/webhooks/stanchion` expires the tags.
+import { unstable_cache } from "next/cache";
 import { notFound } from "next/navigation";
 import { cache } from "react";
 import { ProblemError, type RequestOptions } from "stanchion-client";
@@ -23,9 +24,25 @@ export const cacheOptions = (names: string[]) => ({ tags: [tags.all, ...names], 
 /** An event can arrive before Stanchion's own cache and index have the change. Without this, we could cache the old data again. */
 export const LATEST = { "cache-control": "no-cache, stale-if-error=0" };
 
+const getTagVersion = cache((tag: string) => unstable_cache(async () => crypto.randomUUID(), ["version", tag], { tags: [tag] })());
+
+/**
+ * Returns a text that changes whenever one of the tags expires. It belongs in the key of every cached response.
+ *
+ * Next.js expires only what it has already stored. Suppose that a response with the old price is still on its way when the webhook for the
+ * new price arrives: Next.js would store it afterwards, and take it for fresh. With the version in the key, that response is stored under
+ * the old version, which no later request asks for.
+ */
+export async function getCacheVersion(names: string[]) {
+  const versions = await Promise.all([tags.all, ...names].map((tag) => getTagVersion(tag)));
+  return versions.join();
+}
+
 async function cached<T>(names: string[], read: (options: RequestOptions) => Promise<T>) {
+  // Stanchion ignores this header, but Next.js makes it part of the key.
+  const headers = { ...LATEST, "x-cache-version": await getCacheVersion(names) };
   try {
-    return await read({ headers: LATEST, maxRetries: 0, fetchOptions: { next: cacheOptions(names) } });
+    return await read({ headers, maxRetries: 0, fetchOptions: { next: cacheOptions(names) } });
   } catch (error) {
     if (isBadUrl(error)) throw error;
     // While its database is slow or down, Stanchion may still have an older copy. That is good enough to show, but not to keep.

@@ -5,20 +5,18 @@ import { FACETS } from "./shop";
 export const PAGE_SIZE = 24;
 /** A search can skip at most 1,000 items. */
 export const MAX_PAGE = Math.floor(1000 / PAGE_SIZE) + 1;
+/** Each label is the key of a text in `messages`. */
 export const SORTS = [
-  { value: undefined, label: "Recommended" },
-  { value: "newest", label: "Newest" },
-  { value: "price", label: "Lowest price" },
-  { value: "-price", label: "Highest price" },
+  { value: undefined, label: "recommended" },
+  { value: "newest", label: "newest" },
+  { value: "price", label: "lowestPrice" },
+  { value: "-price", label: "highestPrice" },
 ] as const;
 
 /** Each of these can be limited to a range, as in `?width_min=80&width_max=120`. Prices are in major units. */
 const RANGES = ["price", ...FACETS];
-export const BOUNDS = [
-  { bound: "min", label: "from" },
-  { bound: "max", label: "to" },
-] as const;
-type Bound = (typeof BOUNDS)[number]["bound"];
+export const BOUNDS = ["min", "max"] as const;
+type Bound = (typeof BOUNDS)[number];
 
 /** Accepts "19.50" and "19,50", but not "1,950", which could mean two things. So could the price "1.950", as Germans write it. */
 export const numberPattern = (name: string) =>
@@ -40,7 +38,7 @@ export class Filters {
     }
     for (const name of RANGES) {
       const pattern = new RegExp(`^${numberPattern(name)}$`);
-      for (const { bound } of BOUNDS) {
+      for (const bound of BOUNDS) {
         const value = searchParams[`${name}_${bound}`];
         if (typeof value === "string" && pattern.test(value)) this.params.set(`${name}_${bound}`, value.replace(",", "."));
       }
@@ -68,9 +66,9 @@ export class Filters {
   /** The ends of ranges that the shopper has entered. */
   get limits() {
     return RANGES.flatMap((name) =>
-      BOUNDS.flatMap(({ bound, label }) => {
+      BOUNDS.flatMap((bound) => {
         const value = this.limit(name, bound);
-        return value ? { name, parameter: `${name}_${bound}`, text: `${label} ${value}` } : [];
+        return value ? { name, bound, value } : [];
       }),
     );
   }
@@ -115,7 +113,7 @@ export class Filters {
     params.delete("page");
     params.delete(name);
     // A facet's counts ignore its range, so selecting a value replaces the range.
-    for (const { bound } of BOUNDS) params.delete(`${name}_${bound}`);
+    for (const bound of BOUNDS) params.delete(`${name}_${bound}`);
     for (const value of values) params.append(name, value);
     return `${this.path}?${params}`;
   }

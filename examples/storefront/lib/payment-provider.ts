@@ -14,6 +14,8 @@ export interface Session {
   expiresAt: number;
   currency: Currency;
   lines: { sku: string; quantity: number; name: string; amount: number }[];
+  /** The amounts of partial refunds, by their idempotency key. */
+  refunds: Record<string, number>;
   metadata: { reservationId: string; etag: string; orderNumber: string; market?: string };
 }
 
@@ -24,14 +26,14 @@ const webhook = new Webhook(setting("PAYMENT_WEBHOOK_SECRET"));
 
 export const getSession = (id: string) => sessions.get(id);
 
-export function createSession(input: Omit<Session, "id" | "status">): Session {
+export function createSession(input: Omit<Session, "id" | "status" | "refunds">): Session {
   const all = [...sessions.values()];
   const existing = all.find((session) => session.idempotencyKey === input.idempotencyKey);
   if (existing) return existing;
   if (all.length >= MAX_SESSIONS) sessions.delete(all[0].id);
 
   const id = crypto.randomUUID();
-  const session: Session = { ...input, id, status: "open" };
+  const session: Session = { ...input, id, status: "open", refunds: {} };
   sessions.set(id, session);
   setTimeout(() => closeSession(id, "expired"), input.expiresAt - Date.now()).unref();
   return session;
@@ -45,10 +47,25 @@ export async function closeSession(id: string, status: "paid" | "expired") {
   await deliver(id, JSON.stringify(session));
 }
 
-/** Repeating a refund changes nothing. A real provider needs an idempotency key for that. */
+/** Refunds the whole payment. Repeating this changes nothing. A real provider needs an idempotency key for that. */
 export function refund(id: string) {
   const session = sessions.get(id);
   if (session?.status === "paid") session.status = "refunded";
+}
+
+/** Refunds a part of the payment, once for each idempotency key. */
+export async function refundAmount(id: string, amount: number, idempotencyKey: string) {
+  const session = sessions.get(id);
+  if (!session || idempotencyKey in session.refunds) return;
+  if (refundedAmount(session) + amount > paidAmount(session)) throw new Error(`The refunds would exceed the payment ${id}.`);
+  session.refunds[idempotencyKey] = amount;
+}
+
+const paidAmount = (session: Session) => session.lines.reduce((sum, line) => sum + line.amount, 0);
+
+export function refundedAmount(session: Session) {
+  if (session.status === "refunded") return paidAmount(session);
+  return Object.values(session.refunds).reduce((sum, amount) => sum + amount, 0);
 }
 
 /** Returns the session that a webhook reports, or nothing if the request is forged or more than five minutes old. */

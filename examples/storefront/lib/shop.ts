@@ -2,8 +2,6 @@ export const SHOP_NAME = "Corner Shop";
 /** The language of the original texts, with the region whose formats go with them. */
 export const LOCALE = "en-US";
 export const LANGUAGE = new Intl.Locale(LOCALE).language;
-/** The name of the shop's own prices in the country switch. */
-export const HOME_NAME = "International";
 /** The time zone in which dates are shown. */
 export const TIME_ZONE = "UTC";
 /** The category whose products open the home page. */

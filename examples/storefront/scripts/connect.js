@@ -20,7 +20,7 @@ async function replaceCredentials(admin, { apiUrl, access, shopUrl, file }) {
 
   const webhook = await admin.putWebhook(NAME, {
     url: `${shopUrl}/webhooks/stanchion`,
-    types: ["product.*", "category.*", "stock.*", "market.*", "locale.*"],
+    types: ["product.*", "category.*", "stock.*", "market.*", "locale.*", "order.*"],
   });
   // Only a new webhook comes with its secret.
   const { secret } = webhook.secret ? webhook : await admin.rotateWebhookSecret(NAME, { overlap_seconds: 0 });

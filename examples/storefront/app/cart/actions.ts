@@ -2,6 +2,7 @@
 
 // Each action returns a message for the shopper if it fails.
 import { redirect } from "next/navigation";
+import { getTranslations } from "next-intl/server";
 import { etagOf, InsufficientStockError, type Line } from "stanchion-client";
 import { fitsInCookie, isValidLine, MAX_QUANTITY, orderNumberOf, priceLines, readCart, saveCart } from "@/lib/cart";
 import { getCurrency } from "@/lib/catalog";
@@ -14,8 +15,9 @@ const HOLD_SECONDS = 40 * 60;
 const WEBHOOK_MARGIN_MS = 10 * 60 * 1000;
 
 async function replaceLines(lines: Line[]) {
-  if (!lines.every(isValidLine)) return `You can order up to ${MAX_QUANTITY} of each item.`;
-  if (!fitsInCookie(lines)) return "Your cart is full.";
+  const t = await getTranslations("Cart.errors");
+  if (!lines.every(isValidLine)) return t("tooMany", { max: MAX_QUANTITY });
+  if (!fitsInCookie(lines)) return t("full");
   // The old cart must no longer be payable. The provider's webhook then expires its reservation.
   const { openSession } = await readCart();
   if (openSession) await closeSession(openSession.id, "expired");
@@ -39,6 +41,7 @@ export async function setQuantity(_previous: unknown, form: FormData) {
 }
 
 export async function checkOut() {
+  const t = await getTranslations("Cart.errors");
   const cart = await readCart();
   const market = await getMarket();
   const currency = await getCurrency();
@@ -49,7 +52,7 @@ export async function checkOut() {
   }
   if (cart.lines.length === 0) redirect(await localPath("/cart"));
   const lines = await priceLines(cart.lines);
-  if (lines.some((line) => !line.offer)) return refuse(cart.lines, "Please remove the items that are not available.");
+  if (lines.some((line) => !line.offer)) return refuse(cart.lines, t("unavailable"));
 
   const orderNumber = orderNumberOf(cart.id);
   let reservation;
@@ -62,10 +65,10 @@ export async function checkOut() {
   } catch (error) {
     if (!(error instanceof InsufficientStockError)) throw error;
     const short = lines.filter((line) => error.lines.some(({ sku }) => sku === line.sku));
-    return refuse(cart.lines, `Sorry, we don’t have enough of: ${short.map((line) => line.name).join("; ")}.`);
+    return refuse(cart.lines, t("notEnough", { names: short.map((line) => line.name).join("; ") }));
   }
   // A repeated request returns the reservation as it is now, which may be paid for, expired or refunded.
-  if (reservation.state !== "held") return refuse(cart.lines, "That checkout has already ended. Check out again to place a new order.");
+  if (reservation.state !== "held") return refuse(cart.lines, t("ended"));
 
   const session = createSession({
     idempotencyKey: reservation.id,

@@ -1,3 +1,4 @@
+import { getTranslations } from "next-intl/server";
 import { ActionForm } from "@/components/action-form";
 import { Link } from "@/components/link";
 import { Photo } from "@/components/photo";
@@ -7,17 +8,21 @@ import { getCurrency } from "@/lib/catalog";
 import { productPath } from "@/lib/shop";
 import { checkOut, setQuantity } from "./actions";
 
-export const metadata = { title: "Your cart" };
+export async function generateMetadata() {
+  const t = await getTranslations("Cart");
+  return { title: t("title") };
+}
 
 export default async function CartPage() {
+  const t = await getTranslations("Cart");
   const currency = await getCurrency();
   const cart = await readCart();
   if (cart.lines.length === 0) {
     return (
       <div className="panel narrow">
-        <h1>Your cart is empty</h1>
+        <h1>{t("empty")}</h1>
         <Link className="button" href="/search">
-          Browse all products
+          {t("browse")}
         </Link>
       </div>
     );
@@ -25,7 +30,7 @@ export default async function CartPage() {
   const lines = await priceLines(cart.lines);
   return (
     <>
-      <h1>Your cart</h1>
+      <h1>{t("title")}</h1>
       <div className="cart">
         <ul>
           {lines.map(({ sku, quantity, name, amount, offer }) => (
@@ -35,21 +40,21 @@ export default async function CartPage() {
                 {offer ? (
                   <Link href={productPath(offer.product.slug, sku)}>{name}</Link>
                 ) : (
-                  <p className="error">{name} is not available.</p>
+                  <p className="error">{t("unavailable", { name })}</p>
                 )}
                 {/* During a checkout, the missing units are those that we hold for this shopper. */}
-                {offer && !offer.can_order && !cart.openSession && <p className="error">Not enough in stock</p>}
+                {offer && !offer.can_order && !cart.openSession && <p className="error">{t("notEnough")}</p>}
                 <ActionForm action={setQuantity} className="quantity">
                   <input type="hidden" name="sku" value={sku} />
-                  <button name="quantity" value={quantity - 1} aria-label={`One less of ${name}`}>
+                  <button name="quantity" value={quantity - 1} aria-label={t("oneLess", { name })}>
                     −
                   </button>
                   <output>{quantity}</output>
-                  <button name="quantity" value={quantity + 1} aria-label={`One more of ${name}`} disabled={quantity >= MAX_QUANTITY}>
+                  <button name="quantity" value={quantity + 1} aria-label={t("oneMore", { name })} disabled={quantity >= MAX_QUANTITY}>
                     +
                   </button>
-                  <button name="quantity" value={0} aria-label={`Remove ${name}`} className="link">
-                    Remove
+                  <button name="quantity" value={0} aria-label={t("removeItem", { name })} className="link">
+                    {t("remove")}
                   </button>
                 </ActionForm>
               </div>
@@ -59,8 +64,8 @@ export default async function CartPage() {
         </ul>
         <ActionForm action={checkOut} className="panel">
           <Total lines={lines} currency={currency} />
-          <p className="muted">We hold your items while you pay.</p>
-          <button className="button">{cart.openSession ? "Continue to payment" : "Check out"}</button>
+          <p className="muted">{t("hold")}</p>
+          <button className="button">{cart.openSession ? t("continue") : t("checkOut")}</button>
         </ActionForm>
       </div>
     </>

@@ -1,14 +1,19 @@
+import { getTranslations } from "next-intl/server";
 import { Listing } from "@/components/listing";
 import { Filters } from "@/lib/filters";
 
-export const metadata = { title: "Search" };
+export async function generateMetadata() {
+  const t = await getTranslations("Search");
+  return { title: t("title") };
+}
 
 export default async function SearchPage({ searchParams }: PageProps<"/search">) {
   const filters = new Filters("/search", await searchParams);
-  const q = filters.text;
+  const { text } = filters;
+  const t = await getTranslations("Search");
   return (
     <>
-      <h1>{q ? `Results for “${q}”` : "All products"}</h1>
+      <h1>{text ? t("resultsFor", { text }) : t("allProducts")}</h1>
       <Listing filters={filters} />
     </>
   );

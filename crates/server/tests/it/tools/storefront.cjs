@@ -4,6 +4,7 @@ const assert = require("node:assert/strict");
 const { execSync, spawn, spawnSync } = require("node:child_process");
 const { once } = require("node:events");
 const fs = require("node:fs");
+const http = require("node:http");
 const { createRequire } = require("node:module");
 const path = require("node:path");
 const { setTimeout: sleep } = require("node:timers/promises");
@@ -26,7 +27,7 @@ const readSettings = () => parseEnv(fs.readFileSync(`${COPY}/.env.local`, "utf8"
 const readExample = (name) => fs.readFileSync(`${REPOSITORY}/docs/examples/tutorial/${name}`);
 const installed = createRequire(`${COPY}/package.json`);
 const pageErrors = [];
-let admin, etagOf, settings, browser, paidOrderUrl, shop;
+let admin, etagOf, settings, browser, paidOrderUrl, relay, shop;
 
 // Starts a server, and waits until its output matches `ready`.
 async function start(program, args, ready, { cwd, env } = {}) {
@@ -46,6 +47,27 @@ async function start(program, args, ready, { cwd, env } = {}) {
     await once(child, "close");
   }
   return { output, stop };
+}
+
+// Passes the shop's requests on to Stanchion, and lets a test delay or drop a response.
+async function startRelay() {
+  let trap;
+  const server = http.createServer((request, response) => {
+    const options = { method: request.method, headers: { ...request.headers, connection: "close" } };
+    const upstream = http.request(apiUrl + request.url, options, (answer) => {
+      const deliver = () => answer.pipe(response.writeHead(answer.statusCode, answer.headers));
+      if (!trap || !request.url.startsWith(trap.prefix)) return deliver();
+      trap.resolve({ deliver, drop: () => response.destroy() });
+      trap = undefined;
+    });
+    request.pipe(upstream).on("error", () => response.destroy());
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return {
+    url: `http://127.0.0.1:${server.address().port}`,
+    // Waits until Stanchion has answered a request whose URL has the prefix, and leaves the response to the caller.
+    holdResponse: (prefix) => new Promise((resolve) => (trap = { prefix, resolve })),
+  };
 }
 
 function copyShop() {
@@ -228,7 +250,6 @@ async function changePrice(shopper) {
   const change = (patch) => admin.modifyVariant(variants[0].id, () => patch);
   await change({ regular_price: 2000, sale: { price: 1500 } });
   await shopper.finds("/products/harbor-mug", ".offer .price", "€15.00");
-  await eventsDelivered();
   console.log("backdate the variants");
   await eventually(async () =>
     assert.ok((await admin.getAvailability({ sku: [variants[0].sku], details: true })).items[0].lowest_prior_price),
@@ -236,6 +257,7 @@ async function changePrice(shopper) {
   // The mug has cost 14.00, so this is no reduction.
   await change({ sale: { price: 1450 } });
   await shopper.finds("/products/harbor-mug", ".offer .price", "€14.50");
+  await change({ sale: { price: 1425 } });
   await change({ sale: { price: 1150 } });
   await shopper.finds("/products/harbor-mug", ".offer .price", "€11.50, was €14.00");
   const [data] = await shopper.texts("script[type='application/ld+json']");
@@ -243,6 +265,33 @@ async function changePrice(shopper) {
   assert.deepEqual(offers, ["11.50 InStock", "18.00 InStock", "14.00 OutOfStock"]);
   await shopper.finds("/categories/kitchen?sort=price", "li:first-child .price", "From €11.50");
   await shopper.sees(".card:has(.badge.sale) .name", "Harbor mug");
+}
+
+// The webhook for a second change overtakes a response that still has the first one.
+async function overtakeSlowResponses() {
+  const read = async (url) => (await fetch(shopUrl + url)).text();
+  let price = 6000;
+  async function raisePrice() {
+    price += 100;
+    await admin.modifyProduct("linen-apron", () => ({ variants: [{ sku: "APRON-1", regular_price: price }] }));
+    await eventsDelivered();
+    return admin.getProduct("linen-apron");
+  }
+  const priceOf = (product) => `€${product.variants[0].price.decimal}`;
+  for (const [url, route, textOf] of [
+    ["/products/linen-apron", "/v1/products/linen-apron", priceOf],
+    ["/search?sort=newest", "/v1/search", priceOf],
+    ["/sitemap.xml", "/v1/products?", (product) => product.updated_at],
+  ]) {
+    await raisePrice();
+    const held = relay.holdResponse(route);
+    const slowPage = read(url);
+    const { deliver } = await held;
+    const latest = textOf(await raisePrice());
+    deliver();
+    await slowPage;
+    await eventually(async () => assert.ok((await read(url)).includes(latest), `${url} lacks ${latest}`));
+  }
 }
 
 async function renameAndArchive(shopper) {
@@ -303,7 +352,7 @@ async function competeForLastUnit(first) {
   // The merchant cancels the order, and a repeat of its webhook does not refund it again.
   await admin.releaseReservation(order.id);
   assert.equal(await reportPayment("paid", order, { id }), 204);
-  await winner.finds(`/orders/${id}`, "h1", "Your order was canceled");
+  await winner.finds(`/orders/${id}`, "h1, .refunded, .cart-link", "Cart 0", "Your order was canceled", "Refunded €39.00");
 
   // Now the loser gets the teapot, but it breaks during the payment.
   const hold = await loser.checkOut();
@@ -356,6 +405,108 @@ async function reportPaymentsLate() {
     for (const delivery of ["first", "repeat"])
       assert.deepEqual([await reportPayment("paid", hold), await stateOf(hold)], [204, state], delivery);
   }
+}
+
+// Puts large mugs for 18.00 each and a teapot for 39.00 into a cart, and goes to the payment page.
+async function startOrder(quantity) {
+  const shopper = await Shopper.arrive();
+  await admin.adjustStock("TEAPOT-1", { delta: 1 });
+  const lines = [
+    { sku: "MUG-BLUE-L", quantity },
+    { sku: "TEAPOT-1", quantity: 1 },
+  ];
+  const value = encodeURIComponent(JSON.stringify({ id: crypto.randomUUID(), lines }));
+  await shopper.page.context().addCookies([{ name: "cart", value, url: shopUrl }]);
+  await shopper.page.goto("/cart");
+  const { id } = await shopper.checkOut();
+  const url = `/orders/${path.basename(shopper.page.url())}`;
+  return { shopper, id, url };
+}
+
+async function placeOrder(quantity) {
+  const order = await startOrder(quantity);
+  await order.shopper.press("Pay now");
+  await order.shopper.sees("h1", "Thank you for your order");
+  await eventsDelivered();
+  return order;
+}
+
+const mugs = (quantity) => ({ lines: [{ sku: "MUG-BLUE-L", quantity }] });
+const returnMugs = (id, quantity) => admin.returnReservation(id, { ...mugs(quantity), location: "default" });
+
+async function shipAndRefund() {
+  const { shopper, id, url } = await placeOrder(3);
+  const shows = (...texts) => shopper.finds(url, "h1, .progress, .refunded", ...texts);
+  const setPrice = (price) => admin.modifyProduct("harbor-mug", () => ({ variants: [{ sku: "MUG-BLUE-L", regular_price: price }] }));
+  await setPrice(2500);
+  await admin.fulfillReservation(id, mugs(2));
+  await shows("Part of your order has shipped", "2 shipped");
+  // The teapot's line leaves the order.
+  await admin.modifyReservation(id, () => mugs(3));
+  await shows("Part of your order has shipped", "2 shipped", "1 canceled", "Refunded €39.00");
+  await admin.releaseReservation(id);
+  await shows("Your order has shipped", "2 shipped, 1 canceled", "1 canceled", "Refunded €57.00");
+  await shopper.audit();
+  await returnMugs(id, 2);
+  await shows("We’ve received your return", "2 shipped, 1 canceled, 2 returned", "1 canceled", "Refunded €93.00");
+  await setPrice(1800);
+
+  // Support confirms a part of a cart and cancels it, before the shop hears of the payment for all of it.
+  const early = await startOrder(2);
+  await admin.confirmReservation(early.id, { lines: [...mugs(1).lines, { sku: "TEAPOT-1", quantity: 1 }] });
+  await admin.releaseReservation(early.id);
+  await eventsDelivered();
+  await early.shopper.press("Pay now");
+  await early.shopper.sees("h1, .refunded", "Your order was canceled", "Refunded €75.00");
+}
+
+async function refundEachUnitOnce() {
+  const { shopper, id, url } = await placeOrder(6);
+  const send = (type, key = id) => sendWebhook("stanchion", settings.SHOP_WEBHOOK_SECRET, { type, subject: key, data: { key } });
+  const holdRead = () => relay.holdResponse(`/v1/reservations/${id}`);
+  async function assertRefunded(...amounts) {
+    await shopper.page.goto(url);
+    assert.deepEqual(await shopper.texts(".refunded .money"), amounts);
+  }
+  // From here on, the shop gets only the order events that this test sends.
+  const { types } = await admin.getWebhook("example-storefront");
+  const subscribe = (types) => admin.putWebhook("example-storefront", { url: `${shopUrl}/webhooks/stanchion`, types });
+  await subscribe(types.filter((type) => !type.startsWith("order.")));
+  await admin.fulfillReservation(id, mugs(6));
+
+  // The first return's event is lost, and the second one's comes five times at once.
+  await returnMugs(id, 1);
+  await returnMugs(id, 1);
+  await assertRefunded();
+  assert.deepEqual(await Promise.all(Array.from({ length: 5 }, () => send("order.returned"))), Array(5).fill(204));
+  await assertRefunded("€36.00");
+
+  // One event reads three returns, and is overtaken by one that reads four.
+  await returnMugs(id, 1);
+  let held = holdRead();
+  const slow = send("order.returned");
+  const { deliver } = await held;
+  await returnMugs(id, 1);
+  assert.equal(await send("order.confirmed"), 204);
+  deliver();
+  assert.equal(await slow, 204);
+  await assertRefunded("€72.00");
+
+  // If the shop cannot read the order, it asks for the event again.
+  await returnMugs(id, 2);
+  await admin.releaseReservation(id);
+  holdRead().then(({ drop }) => drop());
+  assert.equal(await send("order.canceled"), 500);
+  await assertRefunded("€72.00");
+
+  // That event is lost too, and the first attempt to catch up fails.
+  held = holdRead();
+  assert.equal(await sendWebhook("stanchion", settings.SHOP_WEBHOOK_SECRET, { type: "feed.gap", data: {} }), 204);
+  (await held).drop();
+  await shopper.finds(url, ".total, .refunded", "Total €147.00", "Refunded €147.00");
+  assert.deepEqual([await send("order.canceled"), await send("order.canceled", crypto.randomUUID())], [204, 204]);
+  await assertRefunded("€147.00");
+  await subscribe(types);
 }
 
 async function showRestockDate(shopper) {
@@ -428,8 +579,20 @@ async function shopAbroad() {
   assert.match(await (await fetch(`${shopUrl}/products/desk`, { headers: { "x-prefix": "/us" } })).text(), /€20\.00/);
   assert.equal((await fetch(`${shopUrl}/jp/categories/kitchen`)).url, `${shopUrl}/jp/categories/cooking`);
 
+  // The search moves along, but not its range in euros. The side table is not for sale in the United States.
+  await shopper.finds("/search?q=table&price_max=25", ".card .name:text-is('Side table')", "Side table");
+  await shopper.follow("Lowest price");
+  await shopper.sees(".toolbar [aria-current=true]", "Lowest price");
   await switchTo("Japan");
+  assert.equal(shopper.page.url(), `${shopUrl}/jp/search?q=table&sort=price`);
+  await shopper.follow("Side table");
+  await shopper.sees("h1", "Side table");
+  await switchTo("United States");
+  assert.equal(shopper.page.url(), `${shopUrl}/us`);
+
   await shopper.follow("Tables");
+  await shopper.sees("h1, .card .name", "Tables", "Desk");
+  await switchTo("Japan");
   await shopper.page.getByRole("textbox", { name: "price from" }).fill("3199");
   await shopper.press("Apply the price range");
   await shopper.sees(".card .price", "¥3,200");
@@ -484,19 +647,18 @@ async function shopInGerman() {
   await shopper.sees("a:not([href^='/intl/de'], [href^='#'], .switch a)");
   await admin.putLocale("de", { labels: { size: { values: { small: "Klein" } } } }, { ifMatch: "*" });
   await shopper.finds("/intl/de/products/harbor-mug", ".offer [aria-current=true]", "Blau", "Klein");
-  await shopper.press("Add to cart");
-  await shopper.sees(".cart li a, .total", "Hafenbecher, Blau, Klein", "Total 11,50\u00a0€");
+  await shopper.press("In den Warenkorb");
+  await shopper.sees(".cart li a, .total", "Hafenbecher, Blau, Klein", "Summe 11,50\u00a0€");
 
-  await switchTo(".countries", "Japan", "/jp/de");
-  await shopper.follow("Cart");
-  await shopper.checkOut();
-  await shopper.press("Pay now");
-  await shopper.sees("h1, .total", "Thank you for your order", "Total 1.955\u00a0¥");
+  await switchTo(".countries", "Japan", "/jp/de/cart");
+  await shopper.press("Zur Kasse");
+  await shopper.press("Jetzt bezahlen");
+  await shopper.sees("h1, .total", "Vielen Dank für Ihre Bestellung", "Summe 1.955\u00a0¥");
   // Untranslated products stay in the shop.
   await shopper.finds("/jp/de/categories/tables?sort=price", "h1, .card .name", "Tische", "Side table", "Desk");
   await switchTo(".languages", "English", "/jp/categories/tables?sort=price");
   // This is how the page writes 3,400 yen, so it must not be read as 3.4.
-  await shopper.finds("/jp/de/categories/tables?price_max=3.400", ".toolbar p", "2 products");
+  await shopper.finds("/jp/de/categories/tables?price_max=3.400", ".toolbar p", "2 Produkte");
 }
 
 async function crawlLanguages() {
@@ -524,6 +686,26 @@ async function crawlLanguages() {
 
   await admin.putLocale("de-CH", { status: "draft" }, { ifMatch: "*" });
   await eventually(async () => assert.equal((await fetch(`${shopUrl}/jp/de-ch/products/harbor-mug`)).status, 404));
+}
+
+async function translateOwnTexts() {
+  const shopper = await Shopper.arrive();
+  for (const tag of ["fr-CH", "ja"]) await admin.putLocale(tag, { status: "public" });
+  await admin.modifyProduct("side-table", () => ({ attributes: { foldable: true } }));
+  await admin.adjustStock("SIDE", { delta: 1 });
+  await shopper.finds("/intl/fr-ch/search?q=side", "h1, .toolbar p", "Résultats pour «\u00a0side\u00a0»", "1 produit");
+  assert.equal(await shopper.page.title(), "Recherche · Corner Shop");
+  await shopper.finds("/intl/fr-ch/products/side-table", ".offer button:enabled, dl div:first-child dd", "Ajouter au panier", "oui");
+  await shopper.press("Ajouter au panier");
+  await shopper.sees("h1", "Votre panier");
+  await admin.adjustStock("SIDE", { delta: -1 });
+  await shopper.press("Commander");
+  await shopper.sees("form [role=alert]", "Désolés, notre stock ne suffit pas pour\u00a0: Side table.");
+  await shopper.audit();
+  await shopper.page.goto("/intl/fr-ch/products/unknown");
+  await shopper.sees("h1", "Cette page est introuvable");
+  // The shop has no Japanese texts, and Japanese has no singular.
+  await shopper.finds("/intl/ja/search?q=side", "[lang=ja] :is(h1, .toolbar p)", "Results for “side”", "1 product");
 }
 
 async function showEveryCategory() {
@@ -569,10 +751,16 @@ async function connectAgain() {
 
   assert.match(await (await fetch(paidOrderUrl)).text(), /confirming your order/);
 
+  // An order's event leaves the catalog in the cache.
+  const shipped = { type: "order.fulfilled", data: { key: crypto.randomUUID() } };
+  assert.deepEqual([await sendWebhook("stanchion", settings.SHOP_WEBHOOK_SECRET, shipped), await status()], [204, 200]);
   const gap = { type: "feed.gap", data: {} };
   assert.deepEqual([await sendWebhook("stanchion", renewed.SHOP_WEBHOOK_SECRET, gap), await status()], [401, 200]);
   assert.equal(await sendWebhook("stanchion", settings.SHOP_WEBHOOK_SECRET, gap), 204);
   await eventually(async () => assert.equal(await status(), 500));
+  const shopper = await Shopper.arrive();
+  await shopper.page.goto("/products/harbor-mug");
+  await shopper.sees("h1", "Something went wrong");
 }
 
 // Moves the shop to a real demo. It keeps its build, because a second one would take minutes.
@@ -620,7 +808,8 @@ async function main() {
   copyShop();
   refuseWrongSetups();
   const keysBefore = validKeys();
-  shop = await start("node", [SCRIPT], /The shop is open/);
+  relay = await startRelay();
+  shop = await start("node", [SCRIPT], /The shop is open/, { env: { STANCHION_URL: relay.url } });
   assert.deepEqual(validKeys(), [["example-storefront", SHOP_SCOPES], ...keysBefore]);
   const client = installed("stanchion-client");
   admin = new client.Stanchion(apiUrl, { apiKey: adminKey });
@@ -636,17 +825,21 @@ async function main() {
     importIntoEmptyShop,
     browse,
     changePrice,
+    overtakeSlowResponses,
     renameAndArchive,
     followOldLinks,
     competeForLastUnit,
     submitTwiceWithoutJavaScript,
     reportPaymentsLate,
+    shipAndRefund,
+    refundEachUnitOnce,
     showRestockDate,
     filterByRanges,
     followScheduledSale,
     shopAbroad,
     shopInGerman,
     crawlLanguages,
+    translateOwnTexts,
     showEveryCategory,
     connectAgain,
     surviveRestartOfDemo,

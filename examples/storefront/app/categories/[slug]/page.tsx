@@ -1,5 +1,6 @@
 import type { Metadata } from "next";
 import { permanentRedirect } from "next/navigation";
+import { getTranslations } from "next-intl/server";
 import { Breadcrumbs } from "@/components/breadcrumbs";
 import { Link } from "@/components/link";
 import { Listing } from "@/components/listing";
@@ -28,12 +29,13 @@ export default async function CategoryPage({ params, searchParams }: Props) {
   const filters = new Filters(categoryPath(category.slug), await searchParams);
   if (category.slug !== slug) permanentRedirect(await localPath(filters.url));
   const children = await getMenu(category.key);
+  const t = await getTranslations("Listing");
   return (
     <>
       <Breadcrumbs categories={[...category.ancestors, category]} />
       <h1>{category.name}</h1>
       {category.description && <p className="muted">{category.description}</p>}
-      <nav className="chips" aria-label="Subcategories">
+      <nav className="chips" aria-label={t("subcategories")}>
         {children.map((child) => (
           <Link key={child.key} href={categoryPath(child.slug)}>
             {child.name}

@@ -1,24 +1,24 @@
 import type { Metadata } from "next";
 import { permanentRedirect } from "next/navigation";
+import { useTranslations } from "next-intl";
+import { getTranslations } from "next-intl/server";
 import { addToCart } from "@/app/cart/actions";
 import { ActionForm } from "@/components/action-form";
 import { Breadcrumbs } from "@/components/breadcrumbs";
 import { JsonLd } from "@/components/json-ld";
 import { Photo } from "@/components/photo";
 import { Price } from "@/components/price";
-import { Shelf } from "@/components/product-grid";
+import { Suggestions } from "@/components/product-grid";
 import { alternates } from "@/lib/alternates";
-import { getDisplayLocale, getProduct, getRelated, getRestockDate } from "@/lib/catalog";
+import { getProduct, getRelated, getRestockDate } from "@/lib/catalog";
 import { localPath } from "@/lib/edition";
 import { type Labels, nameLabel, valueLabel } from "@/lib/labels";
-import { productPath, TIME_ZONE } from "@/lib/shop";
+import { productPath } from "@/lib/shop";
 import { mediaUrl } from "@/lib/stanchion";
 import { structuredData } from "./structured-data";
 import { imagesOf, OptionPicker, selectVariant } from "./variants";
 
 type Props = PageProps<"/products/[slug]">;
-
-const AVAILABILITY = { in_stock: "In stock", low: "Only a few left", backorder: "On backorder", sold_out: "Sold out" };
 
 export async function generateMetadata({ params }: Props): Promise<Metadata> {
   const product = await getProduct((await params).slug);
@@ -38,11 +38,11 @@ export default async function ProductPage({ params, searchParams }: Props) {
   if (product.slug !== slug) permanentRedirect(await localPath(productPath(product.slug, sku)));
   const variant = selectVariant(product, sku);
   const [cover, ...images] = imagesOf(product, variant);
-  const details = Object.entries({ ...product.attributes, ...variant.attributes, SKU: variant.sku });
+  const t = await getTranslations("Product");
+  const details = Object.entries({ ...product.attributes, ...variant.attributes, [t("sku")]: variant.sku });
   // The product can be sold without recommendations or a restock date.
   const related = await getRelated(product.id).catch(console.error);
   const restockDate = variant.availability === "backorder" && (await getRestockDate(variant.sku).catch(console.error));
-  const dates = new Intl.DateTimeFormat(await getDisplayLocale(), { dateStyle: "long", timeZone: TIME_ZONE });
 
   return (
     <>
@@ -62,13 +62,12 @@ export default async function ProductPage({ params, searchParams }: Props) {
             <OptionPicker key={option.name} product={product} option={option} current={variant} />
           ))}
           <p role="status" className={`availability ${variant.availability}`}>
-            {AVAILABILITY[variant.availability]}
-            {restockDate ? `, expected on ${dates.format(restockDate)}` : null}
+            {restockDate ? t("backorderUntil", { date: restockDate }) : t(`availability.${variant.availability}`)}
           </p>
           <ActionForm action={addToCart} key={variant.sku}>
             <input type="hidden" name="sku" value={variant.sku} />
             <button className="button" disabled={variant.availability === "sold_out"}>
-              Add to cart
+              {t("addToCart")}
             </button>
           </ActionForm>
           {/* Stanchion sanitizes this HTML whenever it is written. */}
@@ -82,19 +81,22 @@ export default async function ProductPage({ params, searchParams }: Props) {
             {details.map(([name, value]) => (
               <div key={name} className="row">
                 <dt>{nameLabel(product.labels, name).replaceAll("_", " ")}</dt>
-                <dd>{describe(product.labels, name, value)}</dd>
+                <dd>
+                  <AttributeValue labels={product.labels} name={name} attribute={value} />
+                </dd>
               </div>
             ))}
           </dl>
         </div>
       </div>
-      <Shelf title="You might also like" items={related?.items ?? []} />
+      <Suggestions items={related?.items ?? []} />
     </>
   );
 }
 
-function describe(labels: Labels, name: string, attribute: unknown) {
-  if (typeof attribute === "boolean") return attribute ? "yes" : "no";
+function AttributeValue({ labels, name, attribute }: { labels: Labels; name: string; attribute: unknown }) {
+  const t = useTranslations("Product");
+  if (typeof attribute === "boolean") return attribute ? t("yes") : t("no");
   return [attribute]
     .flat()
     .map((value) => valueLabel(labels, name, String(value)))

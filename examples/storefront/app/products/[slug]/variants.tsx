@@ -1,5 +1,6 @@
 // The selected variant is part of the URL, so it can be shared and indexed, and choosing one needs no JavaScript.
 import { notFound } from "next/navigation";
+import { useTranslations } from "next-intl";
 import type { PageVariant, ProductOption, ProductPage } from "stanchion-client";
 import { Link } from "@/components/link";
 import { nameLabel, valueLabel } from "@/lib/labels";
@@ -20,6 +21,7 @@ export function imagesOf(product: ProductPage, variant: PageVariant) {
 }
 
 export function OptionPicker({ product, option, current }: { product: ProductPage; option: ProductOption; current: PageVariant }) {
+  const t = useTranslations("Product");
   const kept = (variant: PageVariant) => product.options.filter(({ name }) => variant.options[name] === current.options[name]).length;
   return (
     <fieldset>
@@ -37,7 +39,7 @@ export function OptionPicker({ product, option, current }: { product: ProductPag
               ) : (
                 <s>
                   {label}
-                  <span className="visually-hidden"> (sold out)</span>
+                  <span className="visually-hidden"> ({t("availability.sold_out")})</span>
                 </s>
               )}
             </Link>

@@ -7,6 +7,7 @@ import {
   PreconditionFailedError,
   ReservationSettledError,
 } from "stanchion-client";
+import { recordPayment, syncOrder } from "@/lib/orders";
 import { refund, type Session, verifyEvent } from "@/lib/payment-provider";
 import { stanchion } from "@/lib/stanchion";
 import { readWebhookBody } from "@/lib/webhook-body";
@@ -21,6 +22,14 @@ export async function POST(request: Request) {
 }
 
 async function onPaid(session: Session) {
+  // The record comes first, because the order's events can arrive before the response to the confirmation.
+  recordPayment(session);
+  await settle(session);
+  // Someone may have confirmed and canceled the order before we heard of its payment, and we have ignored those events.
+  await syncOrder(session.metadata.reservationId);
+}
+
+async function settle(session: Session) {
   try {
     await confirmOrRefund(session, session.metadata.etag);
   } catch (error) {
@@ -39,7 +48,7 @@ async function confirmOrRefund(session: Session, ifMatch: string) {
   } catch (error) {
     if (error instanceof InsufficientStockError) return releaseAndRefund(session, ifMatch);
     if (!(error instanceof ReservationSettledError)) throw error;
-    // An order that was confirmed and canceled later has its own refund.
+    // An order that was confirmed and canceled later is refunded by `syncOrder`.
     if (!error.reservation.confirmed_at) refund(session.id);
   }
 }

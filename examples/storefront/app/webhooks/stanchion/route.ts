@@ -1,20 +1,33 @@
 import { revalidateTag } from "next/cache";
+import { after } from "next/server";
+import type { OrderWebhookEvent } from "stanchion-client";
 import { verifyWebhook, WebhookError, type WebhookEvent } from "stanchion-client/webhooks";
 import { tags } from "@/lib/catalog";
+import { syncOrder, syncOrders } from "@/lib/orders";
 import { setting } from "@/lib/stanchion";
 import { readWebhookBody } from "@/lib/webhook-body";
 
-// An event only expires cached data, so it does no harm if it arrives twice or out of order.
+// An event only makes the shop read something again, so it does no harm if it arrives twice or out of order.
+// A temporary error becomes a 500, so Stanchion sends the event again.
 export async function POST(request: Request) {
   try {
     const event = verifyWebhook(setting("SHOP_WEBHOOK_SECRET"), await readWebhookBody(request), request.headers);
-    for (const tag of affectedTags(event)) revalidateTag(tag, { expire: 0 });
+    await handle(event);
     return new Response(null, { status: 204 });
   } catch (error) {
     if (error instanceof WebhookError) return new Response("invalid signature", { status: 401 });
     throw error;
   }
 }
+
+async function handle(event: WebhookEvent) {
+  if (isOrderEvent(event)) return syncOrder(event.data.key);
+  for (const tag of affectedTags(event)) revalidateTag(tag, { expire: 0 });
+  // Reading all orders can take longer than Stanchion waits for the response.
+  if (event.type === "feed.gap") after(() => syncOrders());
+}
+
+const isOrderEvent = (event: WebhookEvent): event is OrderWebhookEvent => event.type.startsWith("order.");
 
 function affectedTags(event: WebhookEvent): string[] {
   // A stock event names no slug, and can also affect bundles.
