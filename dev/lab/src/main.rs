@@ -10,7 +10,6 @@ mod load;
 mod meter;
 mod peers;
 mod products;
-mod ranks;
 mod report;
 mod server;
 mod summary;

@@ -1,6 +1,7 @@
 //! The limiter with its leases, on a Redis that fails over or on a database that restarts, over an unreliable network.
 
 mod client;
+mod comparison;
 mod failover;
 mod fault_rates;
 mod history;
@@ -14,6 +15,7 @@ mod simulation;
 mod world;
 mod wrong;
 
+pub use comparison::Comparison;
 pub use history::{Call, Event, History, Outcome, Part, Purpose};
 pub use oracle::check;
 pub use simulation::{Simulation, Store};

@@ -2,9 +2,11 @@
 
 mod backend;
 mod client;
+mod comparison;
 mod database;
 mod fault_rates;
 mod history;
+#[cfg(feature = "month")]
 mod month;
 mod oracle;
 mod server;
@@ -13,7 +15,9 @@ mod simulation;
 mod workload;
 mod wrong;
 
+pub use comparison::Comparison;
 pub use history::{Change, Decision, Event, History, Left, Request, Response};
+#[cfg(feature = "month")]
 pub use month::{Month, ShopFault};
 pub use oracle::check;
 pub use simulation::{LOCKED_SKU, Simulation};

@@ -123,6 +123,11 @@ impl Time {
         self.catch_up();
     }
 
+    /// Waits until a time since the start.
+    pub(crate) async fn pass_until(&self, moment: Duration) {
+        self.pass(moment.saturating_sub(self.elapsed())).await;
+    }
+
     /// Advances all clocks to tokio's time.
     pub(crate) fn catch_up(&self) {
         let elapsed = self.began.elapsed();
@@ -135,6 +140,12 @@ impl Time {
             }
         }
     }
+}
+
+/// Divides a round trip into the times of the request and the response. They are whole milliseconds, like tokio's timers.
+pub(crate) fn both_ways(round_trip_ms: u64) -> (Duration, Duration) {
+    let request = Duration::from_millis(round_trip_ms / 2);
+    (request, Duration::from_millis(round_trip_ms) - request)
 }
 
 pub(crate) fn micros(time: Duration) -> u64 {

@@ -108,7 +108,6 @@ impl Shape {
     }
 
     /// Constants of buckets with more tokens; `None` on overflow.
-    #[cfg(feature = "gossip")]
     pub(crate) fn deeper(self, tokens: u64) -> Option<Self> {
         let burst = self.burst.checked_add(tokens)?;
         burst.checked_mul(self.units_per_token)?;

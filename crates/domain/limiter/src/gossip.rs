@@ -192,6 +192,7 @@ impl Account {
     }
 
     /// Moment of the last use.
+    #[cfg(feature = "gossip")]
     pub(crate) fn at_us(&self) -> u64 {
         self.bucket.content().1
     }

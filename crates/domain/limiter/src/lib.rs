@@ -7,7 +7,6 @@ pub mod client;
 #[cfg(feature = "conformance")]
 pub mod conformance;
 mod error;
-#[cfg(feature = "gossip")]
 pub mod gossip;
 pub mod lease;
 mod limiter;

@@ -1,16 +1,13 @@
 //! The cache of products, alone and beside the usual implementations.
 
 mod counters;
-mod history;
 mod rates;
 mod rule;
 
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use clap::ValueEnum;
-use stanchion_cache::FeedAge;
 
 use crate::report::Report;
 
@@ -58,13 +55,6 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     report.section("What is measured", include_str!("cache/measured.md"));
 
     report.write(&options.out, "cache")
-}
-
-/// A change feed that is always current, for caches without a database.
-fn current_feed() -> Arc<FeedAge> {
-    let feed = FeedAge::new(Duration::MAX, Duration::ZERO);
-    feed.confirm(Duration::ZERO);
-    Arc::new(feed)
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

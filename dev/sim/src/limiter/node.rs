@@ -10,7 +10,6 @@ use stanchion_limiter::lease::{LeaseRecord, LendingBucket};
 use stanchion_limiter::operation::{BucketRef, DurableBuckets, Operation, Response, Row};
 
 use super::Store;
-use super::setup::Setup;
 use super::wrong::Wrong;
 use crate::time::micros;
 
@@ -37,6 +36,17 @@ pub(super) struct Data {
     pub(super) buckets: BTreeMap<String, Kept>,
     /// Rows of the database, as it stores them.
     rows: BTreeMap<String, Vec<u8>>,
+}
+
+/// Settings of a primary and its replica.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct NodeConfig {
+    pub(super) store: Store,
+    pub(super) wrong: Option<Wrong>,
+    /// Time for which buckets stay empty after a promotion.
+    pub(super) quarantine: Duration,
+    /// Unit in which a node measures the silence of its replica.
+    pub(super) tick: Duration,
 }
 
 /// A primary or replica.
@@ -66,13 +76,13 @@ impl Moment {
 }
 
 impl Node {
-    pub(super) fn new(setup: &Setup) -> Self {
+    pub(super) fn new(config: NodeConfig) -> Self {
         Self {
             identity: 0,
             data: Data::default(),
-            quarantine_us: micros(setup.quarantine()),
-            store: setup.store,
-            wrong: setup.wrong,
+            quarantine_us: micros(config.quarantine),
+            store: config.store,
+            wrong: config.wrong,
         }
     }
 

@@ -7,8 +7,7 @@ use std::time::Duration;
 use stanchion_kernel::Clock;
 use stanchion_limiter::operation::{Operation, Response};
 
-use super::node::{Data, Kept, Node, NodeEpoch};
-use super::setup::Setup;
+use super::node::{Data, Kept, Node, NodeConfig, NodeEpoch};
 use super::wrong::Wrong;
 use crate::time::{ClockId, micros};
 
@@ -57,9 +56,9 @@ pub(super) enum Refusal {
 }
 
 impl Pair {
-    pub(super) fn new(setup: &Setup, clocks: [(Clock, ClockId); 2]) -> Self {
+    pub(super) fn new(config: NodeConfig, clocks: [(Clock, ClockId); 2]) -> Self {
         let members = clocks.map(|(clock, hand)| Member {
-            node: Node::new(setup),
+            node: Node::new(config),
             clock,
             hand,
             is_up: true,
@@ -71,8 +70,8 @@ impl Pair {
             link: None,
             elected: 0,
             identities: 0,
-            wrong: setup.wrong,
-            tick_us: micros(setup.tick),
+            wrong: config.wrong,
+            tick_us: micros(config.tick),
         };
         pair.make_primary(0);
         pair.follow(1);

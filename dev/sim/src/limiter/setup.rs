@@ -7,6 +7,7 @@ use stanchion_limiter::{Check, Limit, LimiterError, Rate, ServerCount};
 
 use super::Store;
 use super::history::Part;
+use super::node::NodeConfig;
 use super::wrong::Wrong;
 use crate::random::Random;
 
@@ -67,6 +68,15 @@ impl Setup {
             ],
             wrong,
             store,
+        }
+    }
+
+    pub(super) fn nodes(&self) -> NodeConfig {
+        NodeConfig {
+            store: self.store,
+            wrong: self.wrong,
+            quarantine: self.quarantine(),
+            tick: self.tick,
         }
     }
 

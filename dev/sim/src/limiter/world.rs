@@ -39,7 +39,7 @@ impl World {
         let time = Time::begin();
         let speeds = [speed(&random), speed(&random)];
         let clocks = speeds.map(|speed| any_clock(&time, &random, speed));
-        let pair = Pair::new(&setup, clocks);
+        let pair = Pair::new(setup.nodes(), clocks);
         Self {
             fault_rates: FaultRates::of(&random),
             recorder: Recorder::new(),

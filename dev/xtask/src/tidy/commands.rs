@@ -5,7 +5,7 @@ use crate::violation::Violation;
 
 const CARGO: &[&str] = &[
     "add", "bench", "build", "check", "clippy", "demo", "doc", "fmt", "install", "run", "test",
-    "lab", "xtask",
+    "lab", "sim", "xtask",
 ];
 const DOCUMENTS: &[&str] = &["README.md", "CONTRIBUTING.md"];
 

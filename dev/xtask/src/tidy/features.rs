@@ -44,6 +44,7 @@ pub(super) fn check(metadata: &Metadata) -> anyhow::Result<Vec<Violation>> {
             violations.push(Violation::new(&member.name, what));
         }
     }
+    violations.extend(dependencies_that_the_simulator_rebuilds()?);
     violations.extend(sql_drivers_of_the_limiter()?);
     Ok(violations)
 }
@@ -55,6 +56,24 @@ fn test_features_of_a_release() -> anyhow::Result<Vec<Violation>> {
     Ok(found
         .map(|name| Violation::new("stanchion", format!("a release contains `{name}`")))
         .collect())
+}
+
+/// After `cargo demo`, `cargo sim` must compile only its own package. The selections are those of the two aliases.
+fn dependencies_that_the_simulator_rebuilds() -> anyhow::Result<Vec<Violation>> {
+    let demo = tree(&["--package=stanchion", "--features=dev", "--edges=no-dev"])?;
+    let demo: BTreeSet<&str> = demo.lines().collect();
+    let simulator = tree(&[
+        "--package=stanchion-sim",
+        "--no-default-features",
+        "--features=dev",
+        "--edges=no-dev",
+    ])?;
+    let dependencies: BTreeSet<&str> = simulator.lines().skip(1).collect();
+    let violation = |package| {
+        let what = format!("`cargo sim` rebuilds {package}; see dev/workspace-hack/README.md");
+        Violation::new("stanchion-sim", what)
+    };
+    Ok(dependencies.difference(&demo).map(violation).collect())
 }
 
 /// A service that keeps its limits in Redis must not have to compile a SQL driver.

@@ -106,8 +106,8 @@ pub(super) fn check<'a>(members: impl Iterator<Item = &'a Package>) -> Vec<Viola
 fn problem(from: Layer, to: Layer, name: &str, for_tests: bool) -> Option<&'static str> {
     match (from, to) {
         (_, Layer::Outside) if name == WORKSPACE_HACK && for_tests => None,
-        // For `cargo demo`. The rule `features` keeps it out of a release.
-        (Layer::Server, Layer::Outside) if name == WORKSPACE_HACK => None,
+        // For `cargo demo` and `cargo sim`. The rule `features` keeps it out of a release.
+        (Layer::Server | Layer::Outside, Layer::Outside) if name == WORKSPACE_HACK => None,
         (_, Layer::Outside) if name == TESTKIT && (for_tests || from == Layer::Outside) => None,
         (_, Layer::Outside) if name == TESTKIT => Some("testkit is a dev-dependency only"),
         (_, Layer::Outside) => Some("nothing may import it"),

@@ -1,16 +1,11 @@
 //! The crate `stanchion-cache` beside the usual implementations, in simulated time.
 
-mod database;
-mod simulation;
-mod usual;
-mod virtual_time;
-
 use std::fmt::Write as _;
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
+use stanchion_sim::cache::{Design, Outcome, Policy, Run};
 
-use self::simulation::{Design, Outcome, Run};
 use super::Options;
 use crate::load::number;
 use crate::report::Report;
@@ -70,27 +65,34 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
 
 /// Steady requests with each design, policy and time to live.
 fn policies(minutes: u64) -> Vec<(String, &'static str, Run)> {
-    let run = |design, write_through, ttl| Run {
+    let run = |design, policy, ttl| Run {
+        seed: 1,
         design,
-        write_through,
+        policy,
         ttl,
+        servers: 4,
+        clients: 256,
+        products: 10_000,
         rate: 200.0,
+        write_share: 0.01,
+        lost_share: 0.0,
+        round_trip: Duration::from_micros(500),
+        load_time: Duration::ZERO,
         duration: Duration::from_mins(minutes),
-        loses_messages: false,
     };
     let mut runs = Vec::new();
     for (name, ttl) in TTLS {
         for (cache, design) in USUAL.into_iter().chain([(FOLLOWED, Design::Followed)]) {
-            for write_through in [false, true] {
-                runs.push((cache.to_owned(), name, run(design, write_through, ttl)));
+            for policy in [Policy::CacheAside, Policy::WriteThrough] {
+                runs.push((cache.to_owned(), name, run(design, policy, ttl)));
             }
         }
     }
     let (name, ttl) = TTLS[2];
     for (cache, design) in [USUAL[1], (FOLLOWED, Design::Followed)] {
         let run = Run {
-            loses_messages: true,
-            ..run(design, false, ttl)
+            lost_share: 0.01,
+            ..run(design, Policy::CacheAside, ttl)
         };
         runs.push((format!("{cache}, 1 % of the messages are lost"), name, run));
     }
@@ -102,11 +104,7 @@ async fn simulate(runs: Vec<(String, &'static str, Run)>) -> anyhow::Result<Vec<
     let running = runs.into_iter().map(|(cache, ttl, run)| {
         tokio::task::spawn_blocking(move || Measured {
             cache,
-            policy: if run.write_through {
-                "write-through"
-            } else {
-                "cache-aside"
-            },
+            policy: run.policy.as_str(),
             ttl,
             follows_feed: run.design == Design::Followed,
             outcome: run.simulate(),
@@ -137,8 +135,10 @@ fn policy_table(minutes: u64, rows: &[Measured]) -> String {
             reads,
             loads,
             stale,
-            p99_ms,
+            p99,
+            ..
         } = row.outcome;
+        let p99_ms = p99.as_secs_f64() * 1e3;
         let loads = 1e3 * number(loads) / number(reads);
         let _ = writeln!(
             text,

@@ -1,7 +1,7 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use super::lock;
+use crate::lock;
 
 /// Acknowledged writes, and reads that are older than them.
 pub(super) struct History {
@@ -28,13 +28,13 @@ pub(super) struct Began {
 
 /// Reads that returned an older version than one that was acknowledged before them.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct StaleReads {
+pub struct StaleReads {
     /// The server of the read had acknowledged the write.
-    pub(super) at_the_writer: u64,
+    pub at_the_writer: u64,
     /// Another server had acknowledged the write.
-    pub(super) elsewhere: u64,
+    pub elsewhere: u64,
     /// Longest time between an acknowledgement and a read without its write.
-    pub(super) longest: Duration,
+    pub longest: Duration,
 }
 
 impl History {
@@ -88,6 +88,11 @@ impl History {
             stale.elsewhere += 1;
         }
         stale.longest = stale.longest.max(age);
+    }
+
+    /// Returns the newest acknowledged version of a row.
+    pub(super) fn newest(&self, row: usize) -> usize {
+        lock(&self.rows[row]).newest
     }
 
     pub(super) fn stale(&self) -> StaleReads {

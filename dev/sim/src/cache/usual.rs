@@ -9,10 +9,10 @@ use std::time::Duration;
 use tokio::sync::{OnceCell, Semaphore};
 
 use super::database::Database;
-use crate::benchmarks::cache::lock;
+use crate::lock;
 
 /// Largest number of concurrent loads of a server.
-const MAX_LOADS: usize = 8;
+pub(super) const MAX_LOADS: usize = 8;
 
 /// Entries in the memory of a server, or in a Redis that all servers share.
 #[derive(Default)]
@@ -55,11 +55,21 @@ impl Usual {
         }
         let load = Arc::clone(lock(&self.loads).entry(product).or_default());
         let load_once = async {
+            let _permit = self.permits.acquire().await;
             let version = self.load(product).await;
             lock(&self.loads).remove(&product);
             version
         };
         *load.get_or_init(|| load_once).await
+    }
+
+    /// Reads without single flight, early refresh or a concurrency limit.
+    pub(super) async fn read_unprotected(&self, product: usize) -> usize {
+        let entry = lock(&self.entries.0).get(&product).copied();
+        match entry {
+            Some(entry) if self.database.time.now() < entry.expires_at => entry.version,
+            _ => self.load(product).await,
+        }
     }
 
     pub(super) fn remove(&self, product: usize) {
@@ -77,7 +87,6 @@ impl Usual {
     }
 
     async fn load(&self, product: usize) -> usize {
-        let _permit = self.permits.acquire().await;
         let began = self.database.time.now();
         let version = self.database.load(product).await;
         self.store(product, version, self.database.time.now() - began);
