@@ -440,6 +440,12 @@ class Operations(Transport):
         a session. Only the process that has printed the link accepts it. Once there is a person or an API key, every link gets 404."""
         return cast("types.Session", self._send(Route("POST", "/v1/first-owner", "never", "json", body=body), options))
 
+    def check_first_owner_link(self, body: types.PasswordLinkInput, **options: Unpack[RequestOptions]) -> None:
+        """Check the link for the first owner (`POST /v1/first-owner/check`).
+
+        The link stays valid. One that cannot create the first owner gets 404."""
+        return cast("None", self._send(Route("POST", "/v1/first-owner/check", "never", "json", body=body), options))
+
     def get_image(self, id: str, **options: Unpack[RequestOptions]) -> types.Image:
         """Get a product image (`GET /v1/images/{id}`).
 
@@ -1536,6 +1542,7 @@ class Operations(Transport):
         sku: str | None = None,
         location: str | None = None,
         reference: str | None = None,
+        q: str | None = None,
         state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
@@ -1559,6 +1566,7 @@ class Operations(Transport):
                         "sku": sku,
                         "location": location,
                         "reference": reference,
+                        "q": q,
                         "state": state,
                         "short": short,
                         "imported": imported,
@@ -1577,6 +1585,7 @@ class Operations(Transport):
         sku: str | None = None,
         location: str | None = None,
         reference: str | None = None,
+        q: str | None = None,
         state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
@@ -1591,6 +1600,7 @@ class Operations(Transport):
                 sku=sku,
                 location=location,
                 reference=reference,
+                q=q,
                 state=state,
                 short=short,
                 imported=imported,
@@ -2291,6 +2301,8 @@ class Operations(Transport):
         locale: str,
         state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
         type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        q: str | None = None,
+        count: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -2310,7 +2322,7 @@ class Operations(Transport):
                     "/v1/translations",
                     "safe",
                     "json",
-                    query={"locale": locale, "state": state, "type": type, "limit": limit, "cursor": cursor},
+                    query={"locale": locale, "state": state, "type": type, "q": q, "count": count, "limit": limit, "cursor": cursor},
                 ),
                 options,
             ),
@@ -2322,13 +2334,15 @@ class Operations(Transport):
         locale: str,
         state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
         type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        q: str | None = None,
+        count: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> Iterator[types.TranslationRow]:
         """Iterate over the items of all pages of `list_translations`."""
         while True:
-            page = self.list_translations(locale=locale, state=state, type=type, limit=limit, cursor=cursor, **options)
+            page = self.list_translations(locale=locale, state=state, type=type, q=q, count=count, limit=limit, cursor=cursor, **options)
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
                 return
@@ -2581,6 +2595,8 @@ class Operations(Transport):
         locale: str,
         state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
         type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        q: str | None = None,
+        count: bool | None = None,
         format: Literal["csv"],
         **options: Unpack[RequestOptions],
     ) -> httpx.Response:
@@ -2595,7 +2611,11 @@ class Operations(Transport):
             "httpx.Response",
             self._send(
                 Route(
-                    "GET", "/v1/translations", "safe", "stream", query={"locale": locale, "state": state, "type": type, "format": format}
+                    "GET",
+                    "/v1/translations",
+                    "safe",
+                    "stream",
+                    query={"locale": locale, "state": state, "type": type, "q": q, "count": count, "format": format},
                 ),
                 options,
             ),
@@ -3051,6 +3071,12 @@ class AsyncOperations(AsyncTransport):
         This needs the link that `stanchion serve` prints to a terminal while the database has no people and no API keys, and starts
         a session. Only the process that has printed the link accepts it. Once there is a person or an API key, every link gets 404."""
         return cast("types.Session", await self._send(Route("POST", "/v1/first-owner", "never", "json", body=body), options))
+
+    async def check_first_owner_link(self, body: types.PasswordLinkInput, **options: Unpack[RequestOptions]) -> None:
+        """Check the link for the first owner (`POST /v1/first-owner/check`).
+
+        The link stays valid. One that cannot create the first owner gets 404."""
+        return cast("None", await self._send(Route("POST", "/v1/first-owner/check", "never", "json", body=body), options))
 
     async def get_image(self, id: str, **options: Unpack[RequestOptions]) -> types.Image:
         """Get a product image (`GET /v1/images/{id}`).
@@ -4193,6 +4219,7 @@ class AsyncOperations(AsyncTransport):
         sku: str | None = None,
         location: str | None = None,
         reference: str | None = None,
+        q: str | None = None,
         state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
@@ -4216,6 +4243,7 @@ class AsyncOperations(AsyncTransport):
                         "sku": sku,
                         "location": location,
                         "reference": reference,
+                        "q": q,
                         "state": state,
                         "short": short,
                         "imported": imported,
@@ -4234,6 +4262,7 @@ class AsyncOperations(AsyncTransport):
         sku: str | None = None,
         location: str | None = None,
         reference: str | None = None,
+        q: str | None = None,
         state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
@@ -4248,6 +4277,7 @@ class AsyncOperations(AsyncTransport):
                 sku=sku,
                 location=location,
                 reference=reference,
+                q=q,
                 state=state,
                 short=short,
                 imported=imported,
@@ -4962,6 +4992,8 @@ class AsyncOperations(AsyncTransport):
         locale: str,
         state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
         type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        q: str | None = None,
+        count: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
@@ -4981,7 +5013,7 @@ class AsyncOperations(AsyncTransport):
                     "/v1/translations",
                     "safe",
                     "json",
-                    query={"locale": locale, "state": state, "type": type, "limit": limit, "cursor": cursor},
+                    query={"locale": locale, "state": state, "type": type, "q": q, "count": count, "limit": limit, "cursor": cursor},
                 ),
                 options,
             ),
@@ -4993,13 +5025,17 @@ class AsyncOperations(AsyncTransport):
         locale: str,
         state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
         type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        q: str | None = None,
+        count: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> AsyncIterator[types.TranslationRow]:
         """Iterate over the items of all pages of `list_translations`."""
         while True:
-            page = await self.list_translations(locale=locale, state=state, type=type, limit=limit, cursor=cursor, **options)
+            page = await self.list_translations(
+                locale=locale, state=state, type=type, q=q, count=count, limit=limit, cursor=cursor, **options
+            )
             for item in page["items"]:
                 yield item
             if (cursor := page.get("next_cursor")) is None:
@@ -5262,6 +5298,8 @@ class AsyncOperations(AsyncTransport):
         locale: str,
         state: list[types.TranslationState] | Set[types.TranslationState] | None = None,
         type: list[types.TranslationType] | Set[types.TranslationType] | None = None,
+        q: str | None = None,
+        count: bool | None = None,
         format: Literal["csv"],
         **options: Unpack[RequestOptions],
     ) -> httpx.Response:
@@ -5276,7 +5314,11 @@ class AsyncOperations(AsyncTransport):
             "httpx.Response",
             await self._send(
                 Route(
-                    "GET", "/v1/translations", "safe", "stream", query={"locale": locale, "state": state, "type": type, "format": format}
+                    "GET",
+                    "/v1/translations",
+                    "safe",
+                    "stream",
+                    query={"locale": locale, "state": state, "type": type, "q": q, "count": count, "format": format},
                 ),
                 options,
             ),

@@ -64,8 +64,9 @@ class ActionWarning(TypedDict):
 
     kind: str
     """
-    `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. An undo warns only
-    of a `kept_sale`, which is newer than the price that is undone, or less than half of the restored one.
+    `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at once, or `price_jump` for a price that more
+    than doubles or falls by more than half. An undo warns only of a `kept_sale`, which is newer than the price that is undone, or less
+    than half of the restored one.
     """
     message: str
     """
@@ -114,6 +115,18 @@ class Activity(TypedDict):
     queue_depth: NotRequired[float | None]
     """
     Number of waiting jobs in all queues; `null` if it was not measured.
+    """
+    cpu_used_ratio: NotRequired[float | None]
+    """
+    Share of its CPU cores that the busiest server has used, from 0 to 1; `null` if it was not measured. It is 0 outside Linux.
+    """
+    memory_bytes: NotRequired[float | None]
+    """
+    Resident memory of the largest server in bytes; `null` if it was not measured.
+    """
+    statement_ms: NotRequired[float | None]
+    """
+    Mean duration of the slowest SQL statement; `null` if none has run. A mean over all statements would hide it.
     """
 
 
@@ -980,6 +993,11 @@ EventType: TypeAlias = Literal[
     "image.failed",
     "image.deleted",
     "reservation.expired",
+    "order.confirmed",
+    "order.fulfilled",
+    "order.canceled",
+    "order.returned",
+    "order.updated",
     "job.dead",
     "incident.opened",
     "incident.mitigation_started",
@@ -1937,6 +1955,33 @@ class Line(TypedDict):
     """
 
 
+class LineTotals(TypedDict):
+    """
+    What has become of the units of an order's line. For a bundle, it counts whole bundles.
+    """
+
+    sku: str
+    """
+    The SKU with which the line was confirmed, even if the product has another one by now.
+    """
+    ordered: int
+    """
+    Number of units that were confirmed.
+    """
+    canceled: int
+    """
+    Number of units that will not ship, because the order was reduced or released. It never falls.
+    """
+    fulfilled: int
+    """
+    Number of shipped units, including returned ones. It falls if a shipment is taken back.
+    """
+    returned: int
+    """
+    Number of shipped units that came back. It never falls.
+    """
+
+
 LocaleStatus: TypeAlias = Literal["draft", "public"]
 """
 Who gets the texts of a locale.
@@ -2297,7 +2342,7 @@ class PasswordLinkAccount(TypedDict):
 
 class PasswordLinkInput(TypedDict):
     """
-    An invitation, a reset link or a sign-in link.
+    An invitation, a reset link, a sign-in link or the link for the first owner.
     """
 
     token: str
@@ -2738,6 +2783,33 @@ QuotaPeriod: TypeAlias = Literal["day", "month"]
 """
 Calendar period after which a quota resets.
 """
+
+
+class RaisedPrice(TypedDict):
+    """
+    A price that rises at once, because a new sale replaces a running one.
+    """
+
+    sku: str
+    """
+    SKU of the variant.
+    """
+    market: NotRequired[str]
+    """
+    Key of the market; missing for the shop's own price.
+    """
+    currency: str
+    """
+    ISO 4217 code of the shop's currency, or of that market's.
+    """
+    before: Money
+    """
+    What shoppers pay now.
+    """
+    after: Money
+    """
+    What they would pay right after the change.
+    """
 
 
 class Rate(TypedDict):
@@ -3505,6 +3577,11 @@ class StockSettings(TypedDict):
     """
     Whether some SKUs may still have the previous values. It is ignored in requests.
     """
+    order_url: NotRequired[str]
+    """
+    Address of an order's page in the shop's own system, with `{reference}` or `{id}` in place of its reservation's; omitted unless
+    `stock.order_url` is set. It is ignored in requests.
+    """
 
 
 class StockTotals(TypedDict):
@@ -3670,6 +3747,7 @@ Topic: TypeAlias = Literal[
     "quantity",
     "market",
     "locale",
+    "order",
 ]
 """
 Kind of the changed resource.
@@ -3696,6 +3774,25 @@ class Translation(Texts):
     outdated: list[TextField]
     """
     The texts whose original has changed since they were written or confirmed. Shoppers still get them.
+    """
+
+
+class TranslationCounts(TypedDict):
+    """
+    The number of texts in each state.
+    """
+
+    missing: int
+    """
+    Texts without a translation.
+    """
+    outdated: int
+    """
+    Texts whose original has changed.
+    """
+    current: int
+    """
+    Texts that need no translator.
     """
 
 
@@ -3791,6 +3888,21 @@ class TranslationsInput(TypedDict):
     items: list[TranslationInput]
     """
     Listed rows, each with a `translation`.
+    """
+
+
+class Undone(TypedDict):
+    """
+    The undo that has reverted a change. It must be among the shop's latest 1,000, and must not have been undone completely itself.
+    """
+
+    action_id: str
+    """
+    Id of the undo.
+    """
+    completely: bool
+    """
+    `false` if it has left out some products, fields or quantities, so that another undo may revert more.
     """
 
 
@@ -4026,6 +4138,17 @@ class ReservationWebhookEventData(TypedDict):
     """
 
 
+class OrderWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+
+
 class JobWebhookEventData(TypedDict):
     key: str
     """
@@ -4213,6 +4336,29 @@ class ReservationWebhookEvent(TypedDict):
     data: ReservationWebhookEventData
 
 
+class OrderWebhookEvent(TypedDict):
+    type: Literal[
+        "order.confirmed",
+        "order.fulfilled",
+        "order.canceled",
+        "order.returned",
+        "order.updated",
+    ]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: OrderWebhookEventData
+
+
 class JobWebhookEvent(TypedDict):
     type: Literal["job.dead"]
     specversion: str
@@ -4262,6 +4408,7 @@ WebhookEvent: TypeAlias = (
     | QuantityWebhookEvent
     | ImageWebhookEvent
     | ReservationWebhookEvent
+    | OrderWebhookEvent
     | JobWebhookEvent
     | IncidentWebhookEvent
 )
@@ -4289,6 +4436,11 @@ EventPattern: TypeAlias = Literal[
     "image.failed",
     "image.deleted",
     "reservation.expired",
+    "order.confirmed",
+    "order.fulfilled",
+    "order.canceled",
+    "order.returned",
+    "order.updated",
     "job.dead",
     "incident.opened",
     "incident.mitigation_started",
@@ -4303,6 +4455,7 @@ EventPattern: TypeAlias = Literal[
     "quantity.*",
     "image.*",
     "reservation.*",
+    "order.*",
     "job.*",
     "incident.*",
     "feed.*",
@@ -4501,6 +4654,23 @@ class LocaleFeedChange(TypedDict):
     kind: ChangeKind
 
 
+class OrderFeedChange(TypedDict):
+    topic: Literal["order"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+
+
 class ActiveMitigation(GuardChange):
     """
     A mitigation in effect.
@@ -4644,6 +4814,7 @@ Change: TypeAlias = (
     | QuantityFeedChange
     | MarketFeedChange
     | LocaleFeedChange
+    | OrderFeedChange
 )
 """
 Change of a resource.
@@ -5063,6 +5234,10 @@ class HistoryEntry(CatalogChange):
     changed_at: str
     """
     Time of the change.
+    """
+    undone: NotRequired[Undone]
+    """
+    In a product's history, set if its action has been undone for that product.
     """
 
 
@@ -6049,6 +6224,10 @@ class Reservation(TypedDict):
     """
     The lines that the confirmation has named, if any. They identify a repeat even after the order was reduced or a SKU has changed.
     """
+    totals: NotRequired[list[LineTotals]]
+    """
+    The totals of each line that was confirmed, even if it has been removed since. Carts have none.
+    """
     created_at: str
     """
     Time of the reservation, by the database's clock.
@@ -6075,8 +6254,8 @@ class ReservationPage(TypedDict):
     items: list[Reservation]
     """
     Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` the latest expiry, unless
-    `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists
-    the newest first.
+    `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and carts last. With `reference` or `q`, the
+    newest always come first.
     """
     next_cursor: NotRequired[str | None]
     """
@@ -6823,7 +7002,7 @@ class WebhookInput(TypedDict):
     """
     types: list[EventPattern]
     """
-    Event types, or patterns such as `product.*`. `*` omits `quantity.changed`, and `feed.gap` is always sent.
+    Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`, and `feed.gap` is always sent.
     """
     window: NotRequired[int | None]
     """
@@ -6940,6 +7119,11 @@ class Action(TypedDict):
     """
     One of its changes.
     """
+    example_fields: NotRequired[list[str]]
+    """
+    For an edit that has updated `example`, the names of the changed fields, as in a `FieldDiff`. Missing if their old and new values
+    exceed 64 KiB.
+    """
     operation: NotRequired[BulkOperation]
     """
     The operation of a bulk change or an undo; missing if only a later release knows it.
@@ -6947,6 +7131,10 @@ class Action(TypedDict):
     progress: NotRequired[ActionProgress]
     """
     The progress of a bulk change or an undo.
+    """
+    undone: NotRequired[Undone]
+    """
+    Set if it has been undone, as a whole or in part.
     """
 
 
@@ -7256,7 +7444,7 @@ class Incident(TypedDict):
     """
     coincidences: list[str]
     """
-    Up to 12 operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated.
+    Up to 15 waits, operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated.
     """
     limitations: list[str]
     """
@@ -7705,6 +7893,10 @@ class PreviewedProduct(TypedDict):
     """
     Its prices afterwards, or at the start of a scheduled sale; missing like `before`.
     """
+    raised_price: NotRequired[RaisedPrice]
+    """
+    For `start_sale`: the first price that would rise at once, in the shop or in any market.
+    """
     fields: list[PreviewedField]
     """
     The first 20 different fields that an update changes, or that an undo changes in the stock.
@@ -7861,6 +8053,10 @@ class TranslationPage(TypedDict):
     items: list[TranslationRow]
     """
     The texts of categories, then those of products, and then labels.
+    """
+    counts: NotRequired[TranslationCounts]
+    """
+    With `count=true`, the matching texts in this part of the catalog. Add up the counts of all pages.
     """
     next_cursor: NotRequired[str | None]
     """
@@ -8060,6 +8256,10 @@ class ActionPreview(TypedDict):
     product_ids: NotRequired[list[str]]
     """
     For an undo, the ids of the first 25,000 checked products and categories. Send some of them back to leave out the others.
+    """
+    raised_product_ids: NotRequired[list[str]]
+    """
+    For `start_sale`, the ids of all checked products for which shoppers would pay more at once, in the shop or in any market.
     """
     changes: list[CatalogChange]
     """

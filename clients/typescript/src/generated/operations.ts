@@ -361,6 +361,15 @@ export class Operations extends Transport {
   }
 
   /**
+   * Check the link for the first owner (`POST /v1/first-owner/check`).
+   *
+   * The link stays valid. One that cannot create the first owner gets 404.
+   */
+  checkFirstOwnerLink(body: schema.PasswordLinkInput, options?: RequestOptions): Promise<void> {
+    return this.send({ method: "POST", path: `/v1/first-owner/check`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
    * Get a product image (`GET /v1/images/{id}`).
    *
    * Callers without `catalog:write` see only the images of public products, and none that shows only disabled variants. `renditions`
@@ -1397,7 +1406,7 @@ export class Operations extends Transport {
         path: `/v1/reservations`,
         retry: "safe",
         returns: "json",
-        options: ["sku", "location", "reference", "state", "short", "imported", "paid", "limit", "cursor"],
+        options: ["sku", "location", "reference", "q", "state", "short", "imported", "paid", "limit", "cursor"],
       },
       options,
     );
@@ -1958,7 +1967,13 @@ export class Operations extends Transport {
    */
   listTranslations(options: RequestOptions & Query<"list_translations">): Promise<schema.TranslationPage> {
     return this.send(
-      { method: "GET", path: `/v1/translations`, retry: "safe", returns: "json", options: ["locale", "state", "type", "limit", "cursor"] },
+      {
+        method: "GET",
+        path: `/v1/translations`,
+        retry: "safe",
+        returns: "json",
+        options: ["locale", "state", "type", "q", "count", "limit", "cursor"],
+      },
       options,
     );
   }
@@ -2209,7 +2224,13 @@ export class Operations extends Transport {
    */
   exportTranslations(options: RequestOptions & Query<"export_translations">): Promise<Response> {
     return this.send(
-      { method: "GET", path: `/v1/translations`, retry: "safe", returns: "stream", options: ["locale", "state", "type", "format"] },
+      {
+        method: "GET",
+        path: `/v1/translations`,
+        retry: "safe",
+        returns: "stream",
+        options: ["locale", "state", "type", "q", "count", "format"],
+      },
       options,
     );
   }

@@ -476,6 +476,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/first-owner/check": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Check the link for the first owner
+         * @description The link stays valid. One that cannot create the first owner gets 404.
+         */
+        post: operations["check_first_owner_link"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/images/{id}": {
         parameters: {
             query?: never;
@@ -2955,10 +2975,17 @@ export interface components {
             changes_stock: boolean;
             /** @description One of its changes. */
             example?: components["schemas"]["ChangeSubject"];
+            /**
+             * @description For an edit that has updated `example`, the names of the changed fields, as in a `FieldDiff`. Missing if their old and new values
+             *     exceed 64 KiB.
+             */
+            example_fields?: string[];
             /** @description The operation of a bulk change or an undo; missing if only a later release knows it. */
             operation?: components["schemas"]["BulkOperation"];
             /** @description The progress of a bulk change or an undo. */
             progress?: components["schemas"]["ActionProgress"];
+            /** @description Set if it has been undone, as a whole or in part. */
+            undone?: components["schemas"]["Undone"];
         };
         /** @description A bulk change or an undo. */
         ActionInput: {
@@ -3025,6 +3052,8 @@ export interface components {
             products: components["schemas"]["PreviewedProduct"][];
             /** @description For an undo, the ids of the first 25,000 checked products and categories. Send some of them back to leave out the others. */
             product_ids?: string[];
+            /** @description For `start_sale`, the ids of all checked products for which shoppers would pay more at once, in the shop or in any market. */
+            raised_product_ids?: string[];
             /** @description The first changes, with at most 100 fields in all. */
             changes: components["schemas"]["CatalogChange"][];
             /** @description The first 100 skipped changes. */
@@ -3057,8 +3086,9 @@ export interface components {
         /** @description All warnings of one kind. */
         ActionWarning: {
             /**
-             * @description `zero_price`, `removed_sale`, or `price_jump` for a price that more than doubles or falls by more than half. An undo warns only
-             *     of a `kept_sale`, which is newer than the price that is undone, or less than half of the restored one.
+             * @description `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at once, or `price_jump` for a price that more
+             *     than doubles or falls by more than half. An undo warns only of a `kept_sale`, which is newer than the price that is undone, or less
+             *     than half of the restored one.
              */
             kind: string;
             /** @description Explanation, as a sentence. */
@@ -3122,6 +3152,21 @@ export interface components {
              * @description Number of waiting jobs in all queues; `null` if it was not measured.
              */
             queue_depth?: number | null;
+            /**
+             * Format: double
+             * @description Share of its CPU cores that the busiest server has used, from 0 to 1; `null` if it was not measured. It is 0 outside Linux.
+             */
+            cpu_used_ratio?: number | null;
+            /**
+             * Format: double
+             * @description Resident memory of the largest server in bytes; `null` if it was not measured.
+             */
+            memory_bytes?: number | null;
+            /**
+             * Format: double
+             * @description Mean duration of the slowest SQL statement; `null` if none has run. A mean over all statements would hide it.
+             */
+            statement_ms?: number | null;
         };
         /** @description A change of the quantity on hand. */
         AdjustmentInput: {
@@ -3533,7 +3578,7 @@ export interface components {
          */
         CauseKind: "queueing" | "traffic-drop" | "stalled-consumer" | "client-errors" | "errors" | "slowdown" | "failed-calls" | "related-change" | "repeated-calls" | "slow-dependency" | "pool-exhaustion" | "slow-statement" | "queue-backlog" | "lock-pile-up" | "cold-cache" | "network-delay" | "io-saturation" | "cpu-load" | "garbage-collection" | "memory-pressure" | "log-storm" | "poison-jobs" | "traffic-surge" | "expensive-feature" | "greedy-client" | "hot-sku" | "database-down";
         /** @description Change of a resource. */
-        Change: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"] | components["schemas"]["QuantityFeedChange"] | components["schemas"]["MarketFeedChange"] | components["schemas"]["LocaleFeedChange"];
+        Change: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"] | components["schemas"]["QuantityFeedChange"] | components["schemas"]["MarketFeedChange"] | components["schemas"]["LocaleFeedChange"] | components["schemas"]["OrderFeedChange"];
         /**
          * @description Kind of a change.
          * @enum {string}
@@ -4113,7 +4158,7 @@ export interface components {
             since: string;
         };
         /** @enum {string} */
-        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "locale.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
+        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "locale.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "order.confirmed" | "order.fulfilled" | "order.canceled" | "order.returned" | "order.updated" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
         /** @description An observation. */
         Evidence: {
             /** @description Values before and after the onset. */
@@ -4560,6 +4605,8 @@ export interface components {
              * @description Time of the change.
              */
             changed_at: string;
+            /** @description In a product's history, set if its action has been undone for that product. */
+            undone?: components["schemas"]["Undone"];
         };
         /** @description Page of recorded changes. */
         HistoryPage: {
@@ -4790,7 +4837,7 @@ export interface components {
             failures: components["schemas"]["FailureGroup"][];
             /** @description Up to 15 properties that set the affected requests apart; empty if the traces show no symptom. */
             differences: components["schemas"]["Difference"][];
-            /** @description Up to 12 operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated. */
+            /** @description Up to 15 waits, operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated. */
             coincidences: string[];
             /** @description Missing signals and other problems with the telemetry. */
             limitations: string[];
@@ -5477,6 +5524,31 @@ export interface components {
              */
             quantity: number;
         };
+        /** @description What has become of the units of an order's line. For a bundle, it counts whole bundles. */
+        LineTotals: {
+            /** @description The SKU with which the line was confirmed, even if the product has another one by now. */
+            sku: string;
+            /**
+             * Format: int64
+             * @description Number of units that were confirmed.
+             */
+            ordered: number;
+            /**
+             * Format: int64
+             * @description Number of units that will not ship, because the order was reduced or released. It never falls.
+             */
+            canceled: number;
+            /**
+             * Format: int64
+             * @description Number of shipped units, including returned ones. It falls if a shipment is taken back.
+             */
+            fulfilled: number;
+            /**
+             * Format: int64
+             * @description Number of shipped units that came back. It never falls.
+             */
+            returned: number;
+        };
         /** @description A product in a list, with all its variants on request. */
         ListedProduct: components["schemas"]["ProductItem"] & {
             /** @description With `details=true`: all variants by position, with their private fields. */
@@ -6056,7 +6128,7 @@ export interface components {
             /** @description Email address with which the person signs in. */
             email: string;
         };
-        /** @description An invitation, a reset link or a sign-in link. */
+        /** @description An invitation, a reset link, a sign-in link or the link for the first owner. */
         PasswordLinkInput: {
             /** @description The link's token. */
             token: string;
@@ -6241,6 +6313,8 @@ export interface components {
             before?: components["schemas"]["PreviewedPrices"];
             /** @description Its prices afterwards, or at the start of a scheduled sale; missing like `before`. */
             after?: components["schemas"]["PreviewedPrices"];
+            /** @description For `start_sale`: the first price that would rise at once, in the shop or in any market. */
+            raised_price?: components["schemas"]["RaisedPrice"];
             /** @description The first 20 different fields that an update changes, or that an undo changes in the stock. */
             fields: components["schemas"]["PreviewedField"][];
             /** @description The first 20 skipped changes. */
@@ -6837,6 +6911,19 @@ export interface components {
          * @enum {string}
          */
         QuotaPeriod: "day" | "month";
+        /** @description A price that rises at once, because a new sale replaces a running one. */
+        RaisedPrice: {
+            /** @description SKU of the variant. */
+            sku: string;
+            /** @description Key of the market; missing for the shop's own price. */
+            market?: string;
+            /** @description ISO 4217 code of the shop's currency, or of that market's. */
+            currency: string;
+            /** @description What shoppers pay now. */
+            before: components["schemas"]["Money"];
+            /** @description What they would pay right after the change. */
+            after: components["schemas"]["Money"];
+        };
         /** @description Rate at which tokens are added to a bucket, evenly over the period. */
         Rate: {
             /**
@@ -7081,6 +7168,8 @@ export interface components {
             lines: components["schemas"]["HeldLine"][];
             /** @description The lines that the confirmation has named, if any. They identify a repeat even after the order was reduced or a SKU has changed. */
             confirmed_lines?: components["schemas"]["Line"][];
+            /** @description The totals of each line that was confirmed, even if it has been removed since. Carts have none. */
+            totals?: components["schemas"]["LineTotals"][];
             /**
              * Format: date-time
              * @description Time of the reservation, by the database's clock.
@@ -7162,8 +7251,8 @@ export interface components {
         ReservationPage: {
             /**
              * @description Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` the latest expiry, unless
-             *     `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists
-             *     the newest first.
+             *     `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and carts last. With `reference` or `q`, the
+             *     newest always come first.
              */
             items: components["schemas"]["Reservation"][];
             /** @description Value of `cursor` for the next page with the same filters; `null` on the last page. */
@@ -7844,6 +7933,12 @@ export interface components {
             safety_stock?: number;
             /** @description Whether some SKUs may still have the previous values. It is ignored in requests. */
             applying?: boolean;
+            /**
+             * @description Address of an order's page in the shop's own system, with `{reference}` or `{id}` in place of its reservation's; omitted unless
+             *     `stock.order_url` is set. It is ignored in requests.
+             * @example https://shop.example/admin/orders/{reference}
+             */
+            order_url?: string;
         };
         /** @description What the whole stock has cost. */
         StockTotals: {
@@ -8012,7 +8107,7 @@ export interface components {
          * @description Kind of the changed resource.
          * @enum {string}
          */
-        Topic: "product" | "stock" | "image" | "job" | "reservation" | "category" | "shortage" | "quantity" | "market" | "locale";
+        Topic: "product" | "stock" | "image" | "job" | "reservation" | "category" | "shortage" | "quantity" | "market" | "locale" | "order";
         /** @description A move of units from one location to another. */
         TransferInput: {
             /**
@@ -8048,6 +8143,24 @@ export interface components {
             /** @description The texts whose original has changed since they were written or confirmed. Shoppers still get them. */
             outdated: components["schemas"]["TextField"][];
         };
+        /** @description The number of texts in each state. */
+        TranslationCounts: {
+            /**
+             * Format: int32
+             * @description Texts without a translation.
+             */
+            missing: number;
+            /**
+             * Format: int32
+             * @description Texts whose original has changed.
+             */
+            outdated: number;
+            /**
+             * Format: int32
+             * @description Texts that need no translator.
+             */
+            current: number;
+        };
         /** @description A listed row with its new translation. The row's other fields are ignored. */
         TranslationInput: {
             /** @description `type` of the row. */
@@ -8067,6 +8180,8 @@ export interface components {
         TranslationPage: {
             /** @description The texts of categories, then those of products, and then labels. */
             items: components["schemas"]["TranslationRow"][];
+            /** @description With `count=true`, the matching texts in this part of the catalog. Add up the counts of all pages. */
+            counts?: components["schemas"]["TranslationCounts"];
             /** @description Value of `cursor` for the next page; `null` on the last page. Even an empty page can have a successor. */
             next_cursor?: string | null;
         };
@@ -8169,6 +8284,16 @@ export interface components {
         TranslationsInput: {
             /** @description Listed rows, each with a `translation`. */
             items: components["schemas"]["TranslationInput"][];
+        };
+        /** @description The undo that has reverted a change. It must be among the shop's latest 1,000, and must not have been undone completely itself. */
+        Undone: {
+            /**
+             * Format: uuid
+             * @description Id of the undo.
+             */
+            action_id: string;
+            /** @description `false` if it has left out some products, fields or quantities, so that another undo may revert more. */
+            completely: boolean;
         };
         /** @description Units that were marked as shipped by mistake. */
         UnfulfillmentInput: {
@@ -8576,7 +8701,7 @@ export interface components {
              */
             url?: string;
             /**
-             * @description Event types, or patterns such as `product.*`. `*` omits `quantity.changed`, and `feed.gap` is always sent.
+             * @description Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`, and `feed.gap` is always sent.
              * @example [
              *       "product.*",
              *       "stock.out"
@@ -8738,6 +8863,15 @@ export interface components {
              */
             version: number;
         };
+        OrderWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+        };
         JobWebhookEventData: {
             /** @description Id, SKU or name of the resource. */
             key: string;
@@ -8888,6 +9022,20 @@ export interface components {
             datacontenttype: string;
             data: components["schemas"]["ReservationWebhookEventData"];
         };
+        OrderWebhookEvent: {
+            /** @enum {string} */
+            type: "order.confirmed" | "order.fulfilled" | "order.canceled" | "order.returned" | "order.updated";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["OrderWebhookEventData"];
+        };
         JobWebhookEvent: {
             /** @enum {string} */
             type: "job.dead";
@@ -8917,9 +9065,9 @@ export interface components {
             data: components["schemas"]["IncidentWebhookEventData"];
         };
         /** @description A CloudEvent that names a change. A newer server can send further types. */
-        WebhookEvent: components["schemas"]["NoticeWebhookEvent"] | components["schemas"]["ProductWebhookEvent"] | components["schemas"]["CategoryWebhookEvent"] | components["schemas"]["MarketWebhookEvent"] | components["schemas"]["LocaleWebhookEvent"] | components["schemas"]["StockWebhookEvent"] | components["schemas"]["QuantityWebhookEvent"] | components["schemas"]["ImageWebhookEvent"] | components["schemas"]["ReservationWebhookEvent"] | components["schemas"]["JobWebhookEvent"] | components["schemas"]["IncidentWebhookEvent"];
+        WebhookEvent: components["schemas"]["NoticeWebhookEvent"] | components["schemas"]["ProductWebhookEvent"] | components["schemas"]["CategoryWebhookEvent"] | components["schemas"]["MarketWebhookEvent"] | components["schemas"]["LocaleWebhookEvent"] | components["schemas"]["StockWebhookEvent"] | components["schemas"]["QuantityWebhookEvent"] | components["schemas"]["ImageWebhookEvent"] | components["schemas"]["ReservationWebhookEvent"] | components["schemas"]["OrderWebhookEvent"] | components["schemas"]["JobWebhookEvent"] | components["schemas"]["IncidentWebhookEvent"];
         /** @enum {string} */
-        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "locale.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "market.*" | "locale.*" | "stock.*" | "quantity.*" | "image.*" | "reservation.*" | "job.*" | "incident.*" | "feed.*" | "*";
+        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "locale.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "order.confirmed" | "order.fulfilled" | "order.canceled" | "order.returned" | "order.updated" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "market.*" | "locale.*" | "stock.*" | "quantity.*" | "image.*" | "reservation.*" | "order.*" | "job.*" | "incident.*" | "feed.*" | "*";
         ProductFeedChange: {
             /** @enum {string} */
             topic: "product";
@@ -9098,6 +9246,23 @@ export interface components {
         LocaleFeedChange: {
             /** @enum {string} */
             topic: "locale";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
+        };
+        OrderFeedChange: {
+            /** @enum {string} */
+            topic: "order";
             /** @description Id, SKU or name of the resource. */
             key: string;
             /**
@@ -9291,6 +9456,7 @@ export type LimitOverride = components['schemas']['LimitOverride'];
 export type LimitPer = components['schemas']['LimitPer'];
 export type LimitSource = components['schemas']['LimitSource'];
 export type Line = components['schemas']['Line'];
+export type LineTotals = components['schemas']['LineTotals'];
 export type ListedProduct = components['schemas']['ListedProduct'];
 export type Locale = components['schemas']['Locale'];
 export type LocaleInput = components['schemas']['LocaleInput'];
@@ -9373,6 +9539,7 @@ export type QueueList = components['schemas']['QueueList'];
 export type QueueRate = components['schemas']['QueueRate'];
 export type Quota = components['schemas']['Quota'];
 export type QuotaPeriod = components['schemas']['QuotaPeriod'];
+export type RaisedPrice = components['schemas']['RaisedPrice'];
 export type Rate = components['schemas']['Rate'];
 export type RatedQueue = components['schemas']['RatedQueue'];
 export type ReceiptInput = components['schemas']['ReceiptInput'];
@@ -9453,6 +9620,7 @@ export type Texts = components['schemas']['Texts'];
 export type Topic = components['schemas']['Topic'];
 export type TransferInput = components['schemas']['TransferInput'];
 export type Translation = components['schemas']['Translation'];
+export type TranslationCounts = components['schemas']['TranslationCounts'];
 export type TranslationInput = components['schemas']['TranslationInput'];
 export type TranslationPage = components['schemas']['TranslationPage'];
 export type TranslationPatch = components['schemas']['TranslationPatch'];
@@ -9463,6 +9631,7 @@ export type TranslationRow = components['schemas']['TranslationRow'];
 export type TranslationState = components['schemas']['TranslationState'];
 export type TranslationType = components['schemas']['TranslationType'];
 export type TranslationsInput = components['schemas']['TranslationsInput'];
+export type Undone = components['schemas']['Undone'];
 export type UnfulfillmentInput = components['schemas']['UnfulfillmentInput'];
 export type UnfulfillmentInputLines = components['schemas']['UnfulfillmentInputLines'];
 export type UniqueInput = components['schemas']['UniqueInput'];
@@ -9498,6 +9667,7 @@ export type StockWebhookEventData = components['schemas']['StockWebhookEventData
 export type QuantityWebhookEventData = components['schemas']['QuantityWebhookEventData'];
 export type ImageWebhookEventData = components['schemas']['ImageWebhookEventData'];
 export type ReservationWebhookEventData = components['schemas']['ReservationWebhookEventData'];
+export type OrderWebhookEventData = components['schemas']['OrderWebhookEventData'];
 export type JobWebhookEventData = components['schemas']['JobWebhookEventData'];
 export type IncidentWebhookEventData = components['schemas']['IncidentWebhookEventData'];
 export type NoticeWebhookEvent = components['schemas']['NoticeWebhookEvent'];
@@ -9509,6 +9679,7 @@ export type StockWebhookEvent = components['schemas']['StockWebhookEvent'];
 export type QuantityWebhookEvent = components['schemas']['QuantityWebhookEvent'];
 export type ImageWebhookEvent = components['schemas']['ImageWebhookEvent'];
 export type ReservationWebhookEvent = components['schemas']['ReservationWebhookEvent'];
+export type OrderWebhookEvent = components['schemas']['OrderWebhookEvent'];
 export type JobWebhookEvent = components['schemas']['JobWebhookEvent'];
 export type IncidentWebhookEvent = components['schemas']['IncidentWebhookEvent'];
 export type WebhookEvent = components['schemas']['WebhookEvent'];
@@ -9523,6 +9694,7 @@ export type ShortageFeedChange = components['schemas']['ShortageFeedChange'];
 export type QuantityFeedChange = components['schemas']['QuantityFeedChange'];
 export type MarketFeedChange = components['schemas']['MarketFeedChange'];
 export type LocaleFeedChange = components['schemas']['LocaleFeedChange'];
+export type OrderFeedChange = components['schemas']['OrderFeedChange'];
 export type $defs = Record<string, never>;
 export interface operations {
     get_health: {
@@ -11142,7 +11314,7 @@ export interface operations {
                 currency?: string;
                 /** @description CSV: `stanchion`, `shopify`, `shopify_inventory` or `woocommerce`. By default, it is the format that explains the most columns */
                 format?: string;
-                /** @description CSV: a header and its field, as in `Net price=cost`. The field is a column of Stanchion's CSV, or `ignore`. Can be repeated */
+                /** @description CSV: a header and its field, as in `Net price=cost`. The field is a column of Stanchion's CSV, or `ignore`. Shopify's market columns take `price:KEY`, `compare_at:KEY` or `enabled:KEY`. Can be repeated */
                 map?: string[];
                 /** @description CSV: whether the files have the whole catalog. The last line then lists what is `missing` from them */
                 complete?: boolean;
@@ -11893,8 +12065,9 @@ export interface operations {
                 /** @description `next_cursor` of the previous response, or `now` for a cursor at the newest change */
                 after: string;
                 /**
-                 * @description One or more topics; by default, all that the caller may read, except `quantity`. `stock`, `shortage` and `quantity` also require
-                 *     the scope `stock:read`, `category`, `market` and `locale` require `catalog:write`, and `job` requires credentials for all queues.
+                 * @description One or more topics; by default, all that the caller may read, except `order` and `quantity`. These two, `stock` and `shortage`
+                 *     also require the scope `stock:read`. `category`, `market` and `locale` require `catalog:write`, and `job` requires credentials for
+                 *     all queues.
                  */
                 topic?: components["schemas"]["Topic"][];
                 /** @description Maximum time to wait for a change; default 20. The response can be empty even before this time is over. */
@@ -12250,6 +12423,136 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["Session"];
                 };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    check_first_owner_link: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PasswordLinkInput"];
+            };
+        };
+        responses: {
+            /** @description The link is valid */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
             /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
             400: {
@@ -22448,6 +22751,12 @@ export interface operations {
                 location?: string;
                 /** @description Only reservations with this reference */
                 reference?: string;
+                /**
+                 * @description Only reservations whose reference contains this text, with the letters A to Z in any case. It searches the latest 50,000
+                 *     reservations, and as many unshipped orders and carts. An older one is found only by its whole reference, which must be stored as
+                 *     given, in lowercase or in uppercase
+                 */
+                q?: string;
                 /** @description Only reservations in this state */
                 state?: components["schemas"]["ReservationState"];
                 /** @description `true` for only those with unshipped units at a location that is short, or with backorders beyond the limit */
@@ -27443,6 +27752,10 @@ export interface operations {
                 state?: components["schemas"]["TranslationState"][];
                 /** @description Only texts of this type. Can be repeated */
                 type?: components["schemas"]["TranslationType"][];
+                /** @description Only texts whose `title`, `original` or `current` contains this, in any case */
+                q?: string;
+                /** @description `true` for `counts` instead of rows */
+                count?: boolean;
                 /** @description Maximum number of rows; default 50 */
                 limit?: number;
                 /** @description `next_cursor` of the previous page */
@@ -29809,6 +30122,10 @@ export interface operations {
                 state?: components["schemas"]["TranslationState"][];
                 /** @description Only texts of this type. Can be repeated */
                 type?: components["schemas"]["TranslationType"][];
+                /** @description Only texts whose `title`, `original` or `current` contains this, in any case */
+                q?: string;
+                /** @description `true` for `counts` instead of rows */
+                count?: boolean;
                 format: "csv";
             };
             header?: never;
