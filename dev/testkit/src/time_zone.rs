@@ -6,7 +6,7 @@ pub fn time_zone_at_noon() -> String {
     time_zone_at(12)
 }
 
-/// Returns a time zone in which the present hour of the day is this one, from 0 to 23.
+/// Returns a time zone in which the current hour of the day is this one, from 0 to 23.
 #[must_use]
 pub fn time_zone_at(hour: i64) -> String {
     let utc_hour = Clock::system().now().as_micros() / 3_600_000_000 % 24;

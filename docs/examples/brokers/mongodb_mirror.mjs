@@ -111,7 +111,7 @@ async function work() {
 }
 
 await pending.createIndex({ ticket: 1 });
-// A webhook starts at the present, so the first start needs a copy.
+// A webhook starts at the current time, so the first start needs a copy.
 if (!(await products.findOne())) await enqueue(EVERYTHING);
 
 createServer(async (request, response) => {

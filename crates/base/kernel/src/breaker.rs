@@ -47,7 +47,7 @@ pub struct Breaker {
 #[derive(Debug)]
 struct Machine {
     state: State,
-    /// Number of the present state, from 1. Results of earlier generations are ignored.
+    /// Number of the current state, from 1. Results of earlier generations are ignored.
     generation: u64,
     /// Closed: one bit for each call in the window, with the newest call in the lowest bit.
     failed: u64,

@@ -1,23 +1,23 @@
 //! The one way to talk to PostgreSQL.
 //!
 //! The database is usually on another host, so a request should wait for it once to read and once to write. Put the statements that
-//! belong together into a [`Flight`]:
+//! belong together into a [`Pipeline`]:
 //!
 //! ```no_run
-//! use stanchion_store::postgres::{Executor as _, Flight, query, query_scalar};
+//! use stanchion_store::postgres::{Executor as _, Pipeline, query, query_scalar};
 //! use stanchion_store::{Postgres, StoreError};
 //!
 //! async fn pay_fee(postgres: &Postgres, account: i64) -> Result<(), StoreError> {
 //!     // The first round trip begins, locks and reads.
 //!     let mut tx = postgres.begin_with_reads().await?;
-//!     let mut reads = Flight::new();
+//!     let mut reads = Pipeline::new();
 //!     let balance = reads.add(query_scalar::<i64>("SELECT balance FROM accounts WHERE id = $1 FOR UPDATE").bind(account));
 //!     let fee = reads.add(query_scalar::<i64>("SELECT fee FROM terms"));
 //!     let mut responses = tx.send(reads).await?;
 //!     let paid = responses.one(fee)?.min(responses.one(balance)?);
 //!
 //!     // The second one writes and commits.
-//!     let mut writes = Flight::new();
+//!     let mut writes = Pipeline::new();
 //!     writes.add(query("UPDATE accounts SET balance = balance - $2 WHERE id = $1").bind(account).bind(paid));
 //!     writes.add(query("INSERT INTO payments VALUES ($1, $2)").bind(account).bind(paid));
 //!     tx.commit_with(writes).await?;
@@ -30,13 +30,13 @@
 
 mod connection;
 mod error;
-mod flight;
 #[cfg(feature = "sqlx")]
 mod foreign;
 mod hosts;
 mod manager;
 mod options;
 mod password_file;
+mod pipeline;
 mod pool;
 mod pooler;
 mod query;
@@ -66,7 +66,7 @@ use hosts::Hosts;
 
 pub use connection::Connection;
 pub use error::PgError;
-pub use flight::{Executor, Flight, Responses, Slot};
+pub use pipeline::{Executor, Pipeline, Responses, Slot};
 pub use pool::Pool;
 pub use query::{PgQuery, query, query_as, query_scalar, script};
 pub use row::{ColumnIndex, FromRow, PgRow};
@@ -196,15 +196,15 @@ impl Postgres {
         Ok(transaction)
     }
 
-    /// Starts a transaction whose `BEGIN` travels with its first flight.
+    /// Starts a transaction whose `BEGIN` travels with its first pipeline.
     ///
-    /// That flight may read, lock and change local settings, but must not write: if someone canceled the `BEGIN`, the write would commit
-    /// alone. If the transaction defers statements or commits before its first flight, `BEGIN` gets a round trip of its own.
+    /// That pipeline may read, lock and change local settings, but must not write: if someone canceled the `BEGIN`, the write would commit
+    /// alone. If the transaction defers statements or commits before its first pipeline, `BEGIN` gets a round trip of its own.
     pub async fn begin_with_reads(&self) -> Result<PgTransaction, StoreError> {
         Ok(PgTransaction::new(self.acquire().await?))
     }
 
-    /// Runs one or more flights, and records their total duration under `name`.
+    /// Runs one or more pipelines, and records their total duration under `name`.
     ///
     /// # Errors
     /// Errors of `run`, or of a lost connection if the server does not respond within its own timeouts.

@@ -20,7 +20,7 @@ use crate::postgres::{Decode, Interval, Parameter, PgQuery, PgRow, query};
 use crate::statement::Texts;
 use crate::{Backend, Reserved, Store, StoreError, StoredTime, Tx, TxKind};
 
-/// Longest duration in microseconds, about 146,000 years. Adding it to the present time overflows in neither database.
+/// Longest duration in microseconds, about 146,000 years. Adding it to the current time overflows in neither database.
 const MAX_DURATION_US: i64 = i64::MAX / 2;
 
 /// A statement with its values. Each method that runs it takes a function that converts a row, and returns all rows.
@@ -107,7 +107,7 @@ impl Query {
         self
     }
 
-    /// Returns the statement for a [flight](crate::postgres::Flight), with its name. Read its rows through [`Row::Postgres`].
+    /// Returns the statement for a [pipeline](crate::postgres::Pipeline), with its name. Read its rows through [`Row::Postgres`].
     pub fn into_postgres(self) -> PgQuery {
         let name = self.name;
         self.on_postgres().named(name)

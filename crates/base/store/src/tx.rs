@@ -56,7 +56,7 @@ impl Tx {
         Ok(())
     }
 
-    /// Returns the statement of [`Tx::shorten_lock_timeout`], for a flight on PostgreSQL.
+    /// Returns the statement of [`Tx::shorten_lock_timeout`], for a pipeline on PostgreSQL.
     pub fn short_lock_timeout() -> PgQuery {
         script("SET LOCAL lock_timeout = '100ms'")
     }

@@ -99,7 +99,7 @@ impl WebhookClient {
         response.map(drop).map_err(unavailable)
     }
 
-    /// Sends an event. Each attempt is signed with the present time, because receivers reject a timestamp that is five minutes old.
+    /// Sends an event. Each attempt is signed with the current time, because receivers reject a timestamp that is five minutes old.
     ///
     /// # Errors
     /// [`BrokerError::Unavailable`] if there is no response within `timeout`.

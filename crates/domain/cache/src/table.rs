@@ -215,7 +215,7 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         is_unwanted
     }
 
-    /// Removes an entry and detaches the load of its key. Present callers get the result of this load, later ones do not.
+    /// Removes an entry and detaches the load of its key. Callers that already wait get the result of this load, later ones do not.
     pub(crate) fn forget(&self, key: &K) {
         let mut loads = self.loads();
         loads.by_key.remove(key);

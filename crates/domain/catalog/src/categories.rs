@@ -94,7 +94,7 @@ impl Catalog {
         Ok(())
     }
 
-    /// Lists the ancestors of a category, from the top level down to the category itself. The category is looked up by key, then by present
+    /// Lists the ancestors of a category, from the top level down to the category itself. The category is looked up by key, then by current
     /// slug, then by old slug. The list is empty if there is no such category. Concurrent calls share a query.
     pub async fn category_path(
         &self,

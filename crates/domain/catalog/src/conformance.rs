@@ -65,7 +65,7 @@ macro_rules! conformance_cases {
             slugs::concurrent_products_derive_different_slugs,
             slugs::a_derived_slug_is_always_valid,
             slugs::a_slug_belongs_to_one_live_product,
-            slugs::a_former_slug_leads_to_its_product_until_another_takes_it,
+            slugs::a_previous_slug_leads_to_its_product_until_another_takes_it,
             slugs::a_cleared_slug_is_derived_again,
             variants::one_write_adds_changes_and_removes_variants,
             variants::skus_can_move_along_a_chain,

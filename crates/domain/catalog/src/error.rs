@@ -16,13 +16,13 @@ pub enum CatalogError {
     /// The caller has not read the last edit of something that it would change.
     #[error("the product has changed: its version is now {version}")]
     Changed {
-        /// Present version of the product.
+        /// Current version of the product.
         version: i64,
     },
-    /// The caller has not read the present synonyms.
+    /// The caller has not read the current synonyms.
     #[error("the synonyms have changed since you read them; read them again and repeat your edit")]
     SynonymsChanged,
-    /// The caller has not read the present version of a market or a locale.
+    /// The caller has not read the current version of a market or a locale.
     #[error(
         "the {0} has changed since you read it, or does not exist; read it again and repeat your edit"
     )]
@@ -35,7 +35,7 @@ pub enum CatalogError {
         "the market's rate is {rate}: to remove it or change it by more than 20 %, add `force=true`"
     )]
     RateChangeTooLarge {
-        /// The present rate.
+        /// The current rate.
         rate: Rate,
     },
     /// Another variant has the same SKU.

@@ -74,12 +74,12 @@ impl ProductState {
         serde_json::from_str(state).ok()
     }
 
-    /// Returns the slug and the former slug. Unless `reveals_drafts`, a slug that shoppers could never open is left out.
+    /// Returns the slug and the previous slug. Unless `reveals_drafts`, a slug that shoppers could never open is left out.
     pub fn slugs(&self, reveals_drafts: bool) -> (Option<&str>, Option<&str>) {
         let is_known = self.is_public || (self.was_public && self.former_slug.is_none());
         let slug = (reveals_drafts || is_known).then_some(&*self.slug);
-        let former = self.former_slug.as_deref();
-        (slug, former.filter(|_| reveals_drafts || self.was_public))
+        let previous = self.former_slug.as_deref();
+        (slug, previous.filter(|_| reveals_drafts || self.was_public))
     }
 
     /// Returns the entry of the change feed for a version of a product.
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn shoppers_learn_only_the_slugs_that_they_could_open() {
-        for (former, was_public, is_public, expected) in [
+        for (previous, was_public, is_public, expected) in [
             (None, false, false, (None, None)),
             (None, true, false, (Some("new"), None)),
             (Some("old"), true, true, (Some("new"), Some("old"))),
@@ -109,13 +109,13 @@ mod tests {
         ] {
             let state = ProductState {
                 slug: "new".to_owned(),
-                former_slug: former.map(str::to_owned),
+                former_slug: previous.map(str::to_owned),
                 is_public,
                 was_public,
                 concerns_bundles: false,
             };
             assert_eq!(state.slugs(false), expected, "{state:?}");
-            assert_eq!(state.slugs(true), (Some("new"), former));
+            assert_eq!(state.slugs(true), (Some("new"), previous));
             let change = state.to_change(Uuid::nil(), 2, Kind::Updated);
             assert_eq!(ProductState::of(&change), Some(state));
         }

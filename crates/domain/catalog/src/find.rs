@@ -45,7 +45,7 @@ impl Catalog {
     }
 }
 
-/// The shared reads by present slugs and by variants.
+/// The shared reads by current slugs and by variants.
 #[derive(Debug)]
 pub(crate) struct Finder {
     by_slug: SharedReads<String, Option<Product>, StoreError>,

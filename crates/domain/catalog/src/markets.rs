@@ -1,6 +1,6 @@
 //! The stored markets. A shop has so few that they are always read together.
 
-mod former;
+mod previous;
 mod put;
 
 use std::sync::Arc;
@@ -68,7 +68,7 @@ pub(crate) fn read_market(row: &Row<'_>) -> Result<Market, StoreError> {
         fields: read_fields(row)?,
         version: row.get("version")?,
         updated_at: row.time("updated_at")?,
-        former: Vec::new(),
+        previous: Vec::new(),
     })
 }
 
@@ -110,6 +110,6 @@ pub(crate) fn read_joined_market(row: &Row<'_>) -> Result<Option<Market>, StoreE
         },
         version: row.get("market_version")?,
         updated_at: row.time("market_updated_at")?,
-        former: Vec::new(),
+        previous: Vec::new(),
     }))
 }

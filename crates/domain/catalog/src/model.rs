@@ -38,7 +38,7 @@ pub use locale::{
 };
 pub(crate) use market::always_converts;
 pub use market::{
-    FormerMarket, Market, MarketEntries, MarketEntry, MarketFields, MarketPrice, MarketStatus,
+    Market, MarketEntries, MarketEntry, MarketFields, MarketPrice, MarketStatus, PreviousMarket,
     Rate, Rounding, ShopPrice,
 };
 pub use options::{OptionValues, ProductOption, arrange_options};

@@ -41,7 +41,7 @@ impl Owners {
         for Owner { kind, name, id } in found {
             let owners = match kind.as_str() {
                 "slug" => &mut self.slugs,
-                "former slug" => &mut self.former_slugs,
+                "previous slug" => &mut self.former_slugs,
                 _ => &mut self.skus,
             };
             owners.insert(name, id);
@@ -50,8 +50,8 @@ impl Owners {
 
     /// Returns the product that a slug leads to.
     pub(crate) fn resolve(&self, slug: &str) -> Option<Uuid> {
-        let present = self.slugs.get(slug);
-        present.or_else(|| self.former_slugs.get(slug)).copied()
+        let current = self.slugs.get(slug);
+        current.or_else(|| self.former_slugs.get(slug)).copied()
     }
 }
 

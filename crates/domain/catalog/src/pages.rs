@@ -1,16 +1,16 @@
 //! The catalog's part of product pages.
 //!
 //! A page needs the stock of the product's SKUs, the path of its main category and the prior prices of its variants. Waiting for the
-//! product to learn those keys would cost a round trip. So each statement looks them up from the product's id, and all share one flight.
+//! product to learn those keys would cost a round trip. So each statement looks them up from the product's id, and all share one pipeline.
 
 use std::collections::BTreeMap;
 
 use stanchion_kernel::Uuid;
-use stanchion_store::postgres::{Executor as _, Flight, PgQuery, query};
+use stanchion_store::postgres::{Executor as _, PgQuery, Pipeline, query};
 use stanchion_store::query::Row;
 use stanchion_store::{Postgres, StoreError};
 
-use crate::prices::prior::FormerPrices;
+use crate::prices::prior::PreviousPrices;
 use crate::sql::json;
 use crate::{
     Catalog, CatalogError, CategoryLink, PriorPrices, Product, categories, read_batcher, reads,
@@ -71,36 +71,36 @@ impl Catalog {
         different.sort_unstable();
         different.dedup();
         let wanted = json(&different);
-        let mut flight = Flight::new();
-        let products = flight.add(
+        let mut pipeline = Pipeline::new();
+        let products = pipeline.add(
             query(reads::PRODUCTS_POSTGRES.postgres(&[]).sql)
                 .bind(&different)
                 .named("product_get"),
         );
-        let also = flight.add(also);
+        let also = pipeline.add(also);
         let links = categories::PATH
             .query_with(&["products"])
             .bind(wanted.clone());
-        let links = flight.add(
+        let links = pipeline.add(
             links
                 .into_postgres()
                 .map(|row| categories::read_link(&Row::Postgres(&row))),
         );
-        let former = flight.add(FormerPrices::query("products", wanted));
-        let mut responses = postgres.acquire().await?.send(flight).await?;
+        let previous = pipeline.add(PreviousPrices::query("products", wanted));
+        let mut responses = postgres.acquire().await?.send(pipeline).await?;
 
         let products = reads::from_rows(responses.all(products)?, different.len(), usize::MAX)?;
         let products = read_batcher::distribute(products, ids.iter().copied().map(Some).collect());
         let paths = categories::group_links(responses.all(links)?);
-        let former = FormerPrices::from_rows(&responses.all(former)?)?;
+        let previous = PreviousPrices::from_rows(&responses.all(previous)?)?;
         let page = |product: Product| PartialPage {
             breadcrumbs: product
                 .fields
                 .main_category()
                 .and_then(|main| paths.get(main).cloned()),
-            prior: former
+            prior: previous
                 .as_ref()
-                .and_then(|former| former.prior_prices(&product.variants)),
+                .and_then(|previous| previous.prior_prices(&product.variants)),
             product: self.published(product),
         };
         let pages = products.into_iter().map(|product| product.map(page));
@@ -108,7 +108,7 @@ impl Catalog {
     }
 
     /// Reads the missing parts of a page. After [`Catalog::pages_with`], this needs a query only if the main category has changed during
-    /// the flight, if its products have thousands of former prices, or for a sale in a shop with markets.
+    /// the pipeline, if its products have thousands of previous prices, or for a sale in a shop with markets.
     ///
     /// # Errors
     /// [`CatalogError::Unreadable`].
@@ -141,7 +141,7 @@ mod tests {
     use super::*;
     use crate::{ProductInput, plans};
 
-    /// Gives the lamp more former prices than a flight reads in these tests.
+    /// Gives the lamp more previous prices than a pipeline reads in these tests.
     const HISTORY: &str = "
         UPDATE stanchion_catalog.variants SET created_at = now() - interval '90 days';
         INSERT INTO stanchion_catalog.former_prices (variant_id, replaced_at, regular_price)
@@ -161,7 +161,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "needs PostgreSQL"]
-    async fn pages_get_their_own_parts_even_if_a_flight_has_too_many_former_prices() {
+    async fn pages_get_their_own_parts_even_if_a_pipeline_has_too_many_previous_prices() {
         let database = stanchion_testkit::Postgres::shared()
             .await
             .empty_database()

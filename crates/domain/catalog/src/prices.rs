@@ -71,8 +71,8 @@ impl Catalog {
         let mut tx = self.store.begin().await?;
         // This waits for the transactions that create products or markets, because they lock the row.
         let lock = Query::new("shop_lock", LOCK_SHOP);
-        let present = lock.run_in(&mut tx, read_currency).await?.pop();
-        if let Some(currency) = present.filter(|currency| currency != code)
+        let current = lock.run_in(&mut tx, read_currency).await?.pop();
+        if let Some(currency) = current.filter(|currency| currency != code)
             && !self.markets_in(&mut tx).await?.is_empty()
         {
             return Err(CatalogError::CurrencyInUse { currency });

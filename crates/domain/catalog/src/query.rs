@@ -64,7 +64,7 @@ impl Sort {
 pub struct ListQuery {
     /// At most 200 ids.
     pub ids: Vec<Uuid>,
-    /// At most 200 present slugs.
+    /// At most 200 current slugs.
     pub slugs: Vec<String>,
     /// At most 200 SKUs, each of which matches the product of its variant.
     pub skus: Vec<String>,

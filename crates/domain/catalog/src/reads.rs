@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use rusqlite::Connection;
 use stanchion_kernel::Uuid;
-use stanchion_store::postgres::{Executor, Flight, PgRow, query};
+use stanchion_store::postgres::{Executor, PgRow, Pipeline, query};
 use stanchion_store::query::Row;
 use stanchion_store::{Backend, Statement, Store, StoreError, Transaction as _, Tx};
 
@@ -222,13 +222,13 @@ async fn on_postgres(
     max_bytes: usize,
 ) -> Result<Vec<Option<Product>>, StoreError> {
     let starts_product = |row: &PgRow| matches!(row.try_get("nth"), Ok(1_i64));
-    let mut flight = Flight::new();
-    let products = flight.add(
+    let mut pipeline = Pipeline::new();
+    let products = pipeline.add(
         query(PRODUCTS_POSTGRES.postgres(&[]).sql)
             .bind(ids)
             .truncate(max_bytes, starts_product),
     );
-    let mut responses = connection.send(flight).await?;
+    let mut responses = connection.send(pipeline).await?;
     let sent = responses.rows_affected(&products);
     let rows = responses.all(products)?;
     let count = match rows.last() {

@@ -17,7 +17,7 @@ pub(crate) const RETENTION: Duration = RESTORABLE.saturating_add(Duration::from_
 const NAME: &str = "product_prune";
 pub(crate) static PRODUCTS: Statement = statement(NAME, include_str!("retention/products.sql"));
 pub(crate) static IMAGES: Statement = statement(NAME, include_str!("retention/images.sql"));
-pub(crate) static FORMER_SLUGS: Statement = statement(
+pub(crate) static PREVIOUS_SLUGS: Statement = statement(
     NAME,
     "DELETE FROM stanchion_catalog.former_slugs WHERE product_id {in ids $1}",
 );
@@ -54,7 +54,7 @@ impl Catalog {
         Ok(rows)
     }
 
-    /// Removes up to `limit` products that were deleted more than 30 days ago, and returns their number. Their former prices and their
+    /// Removes up to `limit` products that were deleted more than 30 days ago, and returns their number. Their previous prices and their
     /// history remain.
     ///
     /// The change feed gets no entry, because it has already reported the deletion. Several servers can call this at the same time.
@@ -70,7 +70,7 @@ impl Catalog {
             tx.rollback().await?;
             return Ok(0);
         }
-        for sql in [&FORMER_SLUGS, &IMAGE_LISTS, &VIEWS] {
+        for sql in [&PREVIOUS_SLUGS, &IMAGE_LISTS, &VIEWS] {
             let query = sql.query().bind(json(&ids));
             query.run_in(&mut tx, |_| Ok(())).await?;
         }

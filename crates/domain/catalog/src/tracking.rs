@@ -66,7 +66,7 @@ impl Write {
     /// [`Write::check_keeps_limits`].
     pub(crate) fn keep_tracking(&mut self) -> Result<(), CatalogError> {
         self.keeps_tracking = true;
-        let by_sku = self.former_variants();
+        let by_sku = self.previous_variants();
         for variant in &self.variants {
             let limit = Limit::of(&variant.fields);
             if predecessors(variant, &by_sku).any(|before| Limit::of(before).is_lifted_by(limit)) {
@@ -82,7 +82,7 @@ impl Write {
         if self.possibly_unlimited().next().is_none() {
             return Vec::new();
         }
-        let by_sku = self.former_variants();
+        let by_sku = self.previous_variants();
         let mut skus = Vec::new();
         for variant in self.possibly_unlimited() {
             skus.push(variant.fields.sku.as_str());
@@ -99,7 +99,7 @@ impl Write {
     /// # Errors
     /// [`CatalogError::StopsTracking`].
     pub fn check_keeps_limits(&self, facts: &SkuFacts) -> Result<(), CatalogError> {
-        let before = self.former_variants();
+        let before = self.previous_variants();
         let written = self.variants.iter().map(|variant| &variant.fields);
         let after: BySku<'_> = written.map(|new| (new.sku.as_str(), new)).collect();
         for variant in self.possibly_unlimited() {
@@ -126,7 +126,7 @@ impl Write {
     }
 
     /// Returns the changed and the removed variants as they were before.
-    fn former_variants(&self) -> BySku<'_> {
+    fn previous_variants(&self) -> BySku<'_> {
         let changed = self
             .variants
             .iter()
@@ -158,11 +158,11 @@ impl SkuFacts {
     }
 }
 
-/// Lists the former state of a variant, and that of the variant that had its SKU.
+/// Lists the previous state of a variant, and that of the variant that had its SKU.
 fn predecessors<'a>(
     variant: &'a VariantWrite,
-    former: &BySku<'a>,
+    previous: &BySku<'a>,
 ) -> impl Iterator<Item = &'a VariantFields> + use<'a> {
-    let former_owner = former.get(variant.fields.sku.as_str()).copied();
-    variant.before.iter().chain(former_owner)
+    let previous_owner = previous.get(variant.fields.sku.as_str()).copied();
+    variant.before.iter().chain(previous_owner)
 }

@@ -53,7 +53,7 @@ pub enum TranslationState {
     Missing,
     /// The original has changed since it was translated.
     Outdated,
-    /// The translation was made or confirmed for the present original.
+    /// The translation was made or confirmed for the current original.
     Current,
 }
 

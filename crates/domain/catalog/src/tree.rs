@@ -39,7 +39,7 @@ const MAX_DERIVED_SLUG: usize = MAX_CATEGORY - 10;
 /// All categories of a catalog.
 pub(crate) struct Tree {
     categories: BTreeMap<String, Category>,
-    /// Key of the category that each present or old slug leads to.
+    /// Key of the category that each current or old slug leads to.
     slugs: HashMap<String, String>,
     /// Highest position below each parent.
     last_positions: HashMap<Option<String>, i64>,
@@ -320,7 +320,7 @@ impl Tree {
         std::iter::successors(self.categories.get(key), parent).take(MAX_CATEGORY_DEPTH)
     }
 
-    /// Derives a slug from a key, with a number if it is a present or old slug of another category.
+    /// Derives a slug from a key, with a number if it is a current or old slug of another category.
     fn free_slug(&self, key: &str) -> String {
         let stem = slug_stem(key);
         let stem = match stem.as_str() {

@@ -4,12 +4,12 @@ use std::collections::HashMap;
 
 use rusqlite::Connection;
 use stanchion_kernel::Uuid;
-use stanchion_store::postgres::{Executor as _, Flight, PgQuery, query};
+use stanchion_store::postgres::{Executor as _, PgQuery, Pipeline, query};
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Backend, Postgres, Reserved, Statement, Store, StoreError, Tx};
 
 use crate::markets::read_joined_market;
-use crate::prices::prior::FormerPrices;
+use crate::prices::prior::PreviousPrices;
 use crate::query::{check_count, check_limit, fingerprint, normalized};
 use crate::row::{read_found_variant, read_status};
 use crate::sql::{json, statement, texts};
@@ -45,7 +45,7 @@ pub(crate) static SEARCH_END: Statement = statement(
 pub struct PricedVariants {
     /// The variant of each SKU, as from [`Catalog::variants_by_sku`].
     pub variants: Vec<Option<FoundVariant>>,
-    /// Their prior prices; `None` if they have not been read, for example because there are thousands of former prices.
+    /// Their prior prices; `None` if they have not been read, for example because there are thousands of previous prices.
     pub prior: Option<PriorPrices>,
     /// The requested market, from the same snapshot as the variants; `None` if it does not exist, or if no variant does.
     pub market: Option<Market>,
@@ -181,11 +181,11 @@ impl Catalog {
             with_images: details,
             ..Find::default()
         };
-        let mut flight = Flight::new();
-        let rows = flight.add(find.into_query().into_postgres());
-        let former = details.then(|| flight.add(FormerPrices::query("skus", texts(skus))));
-        let also = flight.add(also);
-        let mut responses = postgres.acquire().await?.send(flight).await?;
+        let mut pipeline = Pipeline::new();
+        let rows = pipeline.add(find.into_query().into_postgres());
+        let previous = details.then(|| pipeline.add(PreviousPrices::query("skus", texts(skus))));
+        let also = pipeline.add(also);
+        let mut responses = postgres.acquire().await?.send(pipeline).await?;
 
         let rows = responses.all(rows)?;
         let mut variants = Vec::with_capacity(rows.len());
@@ -201,13 +201,13 @@ impl Catalog {
             }
             variants.push(found);
         }
-        let former = match former {
-            Some(former) => FormerPrices::from_rows(&responses.all(former)?)?,
+        let previous = match previous {
+            Some(previous) => PreviousPrices::from_rows(&responses.all(previous)?)?,
             None => None,
         };
         let priced = PricedVariants {
-            prior: former.and_then(|former| {
-                former.prior_prices(variants.iter().map(|found| &found.variant))
+            prior: previous.and_then(|previous| {
+                previous.prior_prices(variants.iter().map(|found| &found.variant))
             }),
             variants: in_order(&variants, skus),
             market: match market.and(rows.first()) {
@@ -298,12 +298,12 @@ impl Catalog {
         Ok(lock.run_in(tx, |row| row.get("sku")).await?)
     }
 
-    /// Returns the statement of [`Catalog::lock_skus`] that waits for one variant, for a flight on PostgreSQL.
+    /// Returns the statement of [`Catalog::lock_skus`] that waits for one variant, for a pipeline on PostgreSQL.
     pub fn lock_sku_query(&self, sku: &str) -> PgQuery {
         LOCK.query().bind(texts(&[sku])).into_postgres()
     }
 
-    /// Returns the statement of [`Catalog::statuses`], for a flight on PostgreSQL. It leaves out SKUs without a variant.
+    /// Returns the statement of [`Catalog::statuses`], for a pipeline on PostgreSQL. It leaves out SKUs without a variant.
     pub fn statuses_query(skus: &[String]) -> PgQuery<(String, Status)> {
         query(STATUSES.postgres(&[]).sql)
             .bind(skus)

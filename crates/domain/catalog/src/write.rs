@@ -337,7 +337,7 @@ pub fn prepare(
     let state = ProductState {
         former_slug: current
             .map(|product| product.fields.slug.clone())
-            .filter(|former| *former != slug),
+            .filter(|previous| *previous != slug),
         slug,
         is_public,
         was_public: current.is_some_and(Product::is_public),

@@ -134,9 +134,7 @@ impl Accepted<'_> {
         let write = self.write;
         let mut state = write.state.clone();
         state.slug.clone_from(&self.saved.slug);
-        state
-            .former_slug
-            .take_if(|former| *former == self.saved.slug);
+        state.former_slug.take_if(|slug| *slug == self.saved.slug);
         let kind = if write.adds_product() {
             Kind::Created
         } else {

@@ -50,7 +50,7 @@ pub struct Sample {
     pub running: usize,
 }
 
-/// Concurrency limit by the ratio of the latency without load (the baseline) to the present latency.
+/// Concurrency limit by the ratio of the latency without load (the baseline) to the current latency.
 ///
 /// The formula and its constants are those of Gradient2 in Netflix's `concurrency-limits`. There are three differences:
 ///

@@ -53,7 +53,7 @@ pub struct Active {
     pub changed_requests: u64,
 }
 
-/// Present value of a switch.
+/// Current value of a switch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SwitchState {
     /// Value in effect.
@@ -84,7 +84,7 @@ struct Inner {
 }
 
 impl Mitigations {
-    /// Loads the present state. The schema of [`MIGRATIONS`](crate::MIGRATIONS) must exist.
+    /// Loads the current state. The schema of [`MIGRATIONS`](crate::MIGRATIONS) must exist.
     pub async fn open(
         store: &Store,
         ids: Ids,

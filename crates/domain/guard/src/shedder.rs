@@ -77,7 +77,7 @@ impl ClientId {
     }
 }
 
-/// Present load of a class.
+/// Current load of a class.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ClassLoad {
     /// Adaptive limit; `None` for a class without one.
@@ -199,7 +199,7 @@ impl Shedder {
         Ok(slot)
     }
 
-    /// Returns the present load of a class.
+    /// Returns the current load of a class.
     pub fn load(&self, class: Class) -> ClassLoad {
         let state = &self.classes[class as usize];
         let load = state.queue.as_ref().map(|queue| lock(queue).load());

@@ -5,7 +5,7 @@ use std::time::Duration;
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind, append_postgres, append_sqlite};
-use stanchion_store::postgres::{Flight, query, query_scalar};
+use stanchion_store::postgres::{Pipeline, query, query_scalar};
 use stanchion_store::query::Query;
 use stanchion_store::{Backend, Migration, Migrations, Reserved, Store, StoreError};
 
@@ -90,7 +90,7 @@ pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> 
                 "SELECT announced FROM stanchion_incident.incidents WHERE id = $1 FOR UPDATE";
             let announced = query_scalar::<i32>(read).bind(id).named("incident_lock");
             let news = news(announced.fetch_optional(&mut tx).await?);
-            let mut writes = Flight::new();
+            let mut writes = Pipeline::new();
             let save = query(include_str!("backend/postgres/save.sql"));
             writes.add(save.bind(id).bind(json).bind(due).named("incident_save"));
             if !news.is_empty() {

@@ -354,7 +354,7 @@ impl Window {
         self.traces.add_log(line, template)
     }
 
-    /// Sets the present time, and removes old telemetry. Call it every few seconds.
+    /// Sets the current time, and removes old telemetry. Call it every few seconds.
     pub fn advance(&mut self, now: Micros) {
         if let Some(trusted) = &mut self.trusted {
             trusted.advance(now);

@@ -116,7 +116,7 @@ impl LoadMonitor {
     }
 }
 
-/// Calculates arrivals as the increase of present jobs plus the jobs that ended.
+/// Calculates arrivals as the increase of current jobs plus the jobs that ended.
 fn tally(
     previous: Option<&Previous>,
     figures: &[QueueDepth],

@@ -58,7 +58,7 @@ pub struct RemoteConfig {
     pub max_parked_time: Duration,
     /// Rules for inputs on which processes died.
     pub rules: RescueRules,
-    /// Queues that appear empty at present.
+    /// Queues that appear empty now.
     pub paused: PausedQueues,
 }
 

@@ -29,7 +29,7 @@ pub(crate) fn batch(calls: usize) {
     histogram!("stanchion_limiter_batch_calls").record(f64::from(calls));
 }
 
-/// `stanchion_limiter_exact`: 1 if a failover of Redis admits nothing beyond the limits with its present settings.
+/// `stanchion_limiter_exact`: 1 if a failover of Redis admits nothing beyond the limits with its current settings.
 #[cfg(feature = "redis")]
 pub(crate) fn promise(promise: Promise) {
     let is_exact = promise == Promise::Exact;

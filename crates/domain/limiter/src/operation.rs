@@ -23,7 +23,7 @@ pub(crate) const OVERFLOW: &str = "#overflow";
 pub struct BucketRef {
     /// Key in the store.
     pub key: String,
-    /// Constants of the limit at present.
+    /// Constants of the limit now.
     pub shape: Shape,
     /// Content of the bucket if the store does not have it.
     pub origin: Origin,

@@ -191,7 +191,7 @@ fn number_range(counts: &HashMap<&str, Tally<'_>>) -> Option<NumberRange> {
     })
 }
 
-/// Sorts the values if most of them are sizes or numbers. The others, such as `One size`, follow in their present order.
+/// Sorts the values if most of them are sizes or numbers. The others, such as `One size`, follow in their current order.
 fn in_natural_order(values: Vec<FacetValue>) -> Vec<FacetValue> {
     let mut keyed: Vec<_> = values
         .into_iter()

@@ -224,7 +224,7 @@ impl Writer {
         self.snapshot.analyzer.synonyms = synonyms;
     }
 
-    /// Returns the state of the last commit, with the present availability, popularity, categories and synonyms.
+    /// Returns the state of the last commit, with the current availability, popularity, categories and synonyms.
     pub fn snapshot(&self) -> Snapshot {
         self.snapshot.freeze()
     }

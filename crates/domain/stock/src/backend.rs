@@ -150,7 +150,7 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     /// that another server is ending. A reservation whose stored lines cannot be read has no lines.
     async fn due(&self, search: DueSearch) -> Result<Vec<Reservation>, StoreError>;
 
-    /// Lists up to 100 former SKUs of the product that has a SKU now, the latest first. The default is for databases without renames.
+    /// Lists up to 100 previous SKUs of the product that has a SKU now, the latest first. The default is for databases without renames.
     async fn former_skus(&self, _sku: &str) -> Result<Vec<FormerSku>, StoreError> {
         Ok(Vec::new())
     }

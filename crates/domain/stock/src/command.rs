@@ -106,9 +106,9 @@ pub enum Action {
 pub enum Step {
     /// See [`Amend`](crate::Amend).
     Amend {
-        /// The lines that replace all present ones.
+        /// The lines that replace all current ones.
         lines: Option<Lines>,
-        /// The locations that replace the present list.
+        /// The locations that replace the current list.
         locations: Option<Vec<String>>,
         /// The lifetime from now on.
         ttl: Option<Duration>,

@@ -25,7 +25,7 @@ const REPLACE: &str = "INSERT INTO stanchion_stock.last_counts AS c (sku, epoch,
 pub type CountTimes = BTreeMap<String, Timestamp>;
 
 impl Stock {
-    /// Reads the count times of a row that the transaction has locked, without those under former SKUs.
+    /// Reads the count times of a row that the transaction has locked, without those under previous SKUs.
     ///
     /// # Errors
     /// Errors of the database.
@@ -46,7 +46,7 @@ impl Stock {
         times: &CountTimes,
         tx: &mut Tx,
     ) -> Result<CountTimes, StoreError> {
-        let present = self.count_times(row, tx).await?;
+        let current = self.count_times(row, tx).await?;
         let mut replaced = CountTimes::new();
         for (location, time) in times {
             let query = Query::new("stock_count_times", REPLACE)
@@ -55,7 +55,7 @@ impl Stock {
                 .bind(location.clone())
                 .bind_duration(time.since(Timestamp::default()));
             query.run_in(tx, |_| Ok(())).await?;
-            let before = present.get(location).copied().unwrap_or_default();
+            let before = current.get(location).copied().unwrap_or_default();
             replaced.insert(location.clone(), before);
         }
         Ok(replaced)

@@ -148,7 +148,7 @@ pub fn decide(view: View, batch: &Batch) -> (Vec<Outcome>, Plan) {
     (outcomes, decider.into_plan(batch.keep))
 }
 
-/// A stored row and its present state.
+/// A stored row and its current state.
 #[derive(Clone, Default)]
 struct Slot {
     before: Option<StockRow>,
@@ -215,13 +215,13 @@ struct Decider {
     defaults: Defaults,
     reservations: HashMap<Uuid, Reservation>,
     histories: Histories,
-    /// The kind of history that the present command has asked for.
+    /// The kind of history that the current command has asked for.
     purpose: Option<Purpose>,
     known: HashMap<(String, String, String), ([u8; 32], Outcome)>,
     plan: Plan,
-    /// The author of the present command.
+    /// The author of the current command.
     author: Option<Arc<Author>>,
-    /// The slots before the present step of a reservation changed them, while that step can still fail.
+    /// The slots before the current step of a reservation changed them, while that step can still fail.
     undo: Option<BTreeMap<String, Slot>>,
 }
 
@@ -436,7 +436,7 @@ impl Decider {
         row
     }
 
-    /// The present units of a SKU at a place.
+    /// The current units of a SKU at a place.
     fn units(&self, sku: &str, place: &str) -> Units {
         self.row(sku).map(|row| row.at(place)).unwrap_or_default()
     }

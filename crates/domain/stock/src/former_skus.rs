@@ -1,7 +1,7 @@
 //! The statements for [`FormerSku`]s, which both databases share.
 //!
 //! Deleting a tent ends the epoch of `TENT`, so that the next product with this SKU does not get its orders. If the tent is restored, it
-//! continues in the present epoch as if it had been renamed from `TENT` to `TENT`. The epochs in between stay with their own products.
+//! continues in the current epoch as if it had been renamed from `TENT` to `TENT`. The epochs in between stay with their own products.
 
 use stanchion_kernel::Uuid;
 use stanchion_store::query::{Query, Row};
@@ -10,25 +10,25 @@ use stanchion_store::{Store, StoreError, Tx};
 use crate::model::FormerSku;
 use crate::{Stock, StockRow};
 
-/// Finds the present names of a SKU.
-pub(crate) const PRESENT: &str =
+/// Finds the current names of a SKU.
+pub(crate) const CURRENT: &str =
     "SELECT sku, epoch, last_version, present_sku, present_epoch FROM stanchion_stock.former_skus
     WHERE sku = $1";
-/// Lists the former SKUs of the product that has a SKU now, the latest first.
-pub(crate) const FORMER: &str = "SELECT f.sku, f.epoch, f.last_version, f.present_sku, f.present_epoch
+/// Lists the previous SKUs of the product that has a SKU now, the latest first.
+pub(crate) const PREVIOUS: &str = "SELECT f.sku, f.epoch, f.last_version, f.present_sku, f.present_epoch
     FROM stanchion_stock.stock AS s JOIN stanchion_stock.former_skus AS f ON f.present_sku = s.sku AND f.present_epoch = s.epoch
     WHERE s.sku = $1 ORDER BY f.position DESC LIMIT 100";
-/// Adds a SKU to the former ones of its product.
+/// Adds a SKU to the previous ones of its product.
 pub(crate) const ADD: &str = "INSERT INTO stanchion_stock.former_skus (sku, epoch, last_version, present_sku, present_epoch, position)
     SELECT $1, $2, $3, $1, $2, count(*) FROM stanchion_stock.former_skus WHERE present_sku = $1 AND present_epoch = $2";
-/// Points all former SKUs of a product to its new one, so that no reader has to follow a chain.
+/// Points all previous SKUs of a product to its new one, so that no reader has to follow a chain.
 pub(crate) const REDIRECT: &str =
     "UPDATE stanchion_stock.former_skus SET present_sku = $1, present_epoch = $2
     WHERE present_sku = $3 AND present_epoch = $4";
 /// A variant still has a row here if release 0.3 has restored it.
 const NOTE_DELETED: &str = "INSERT INTO stanchion_stock.deleted_skus (variant_id, sku, epoch, last_version) VALUES ($1, $2, $3, $4)
     ON CONFLICT (variant_id) DO UPDATE SET sku = excluded.sku, epoch = excluded.epoch, last_version = excluded.last_version";
-/// Removes the note on a variant, and returns it as a former name of the SKU $2.
+/// Removes the note on a variant, and returns it as a previous name of the SKU $2.
 pub(crate) const TAKE_DELETED: &str = "DELETE FROM stanchion_stock.deleted_skus WHERE variant_id = $1
     RETURNING sku, epoch, last_version, CAST($2 AS text) AS present_sku,
         coalesce((SELECT s.epoch FROM stanchion_stock.stock AS s WHERE s.sku = $2), 0) AS present_epoch";
@@ -88,7 +88,7 @@ impl Stock {
 }
 
 pub(crate) async fn of(store: &Store, sku: &str) -> Result<Vec<FormerSku>, StoreError> {
-    let query = Query::new("stock_former_skus", FORMER).bind(sku.to_owned());
+    let query = Query::new("stock_former_skus", PREVIOUS).bind(sku.to_owned());
     query.read(store, former_sku).await
 }
 

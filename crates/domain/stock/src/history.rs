@@ -16,7 +16,7 @@ pub(crate) const CLOCK_SKEW: Duration = Duration::from_secs(5);
 /// The units of one product at one location.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Shelf {
-    /// The product's present SKU.
+    /// The product's current SKU.
     pub sku: String,
     /// The [epoch](crate::StockRow::epoch) of that SKU.
     pub epoch: i64,
@@ -113,7 +113,7 @@ impl LastCount {
     }
 }
 
-/// The events on a shelf, including those under the product's [former SKUs](crate::FormerSku).
+/// The events on a shelf, including those under the product's [previous SKUs](crate::FormerSku).
 #[derive(Clone, Debug, Default)]
 pub struct History {
     /// The latest count.

@@ -31,7 +31,7 @@ mod threshold;
 
 pub use audit::{Breach, Finding};
 #[doc(hidden)]
-pub use backend::postgres::flight;
+pub use backend::postgres::pipeline;
 pub use builder::StockBuilder;
 pub use config::{StockConfig, UncountedSkus};
 pub use count_times::CountTimes;

@@ -41,7 +41,7 @@ pub struct Reserve {
 /// A change of a held or confirmed reservation.
 #[derive(Clone, Debug, Default)]
 pub struct Amend {
-    /// The lines that replace all present ones; `None` keeps them. A confirmed reservation can only lose unshipped units.
+    /// The lines that replace all current ones; `None` keeps them. A confirmed reservation can only lose unshipped units.
     pub lines: Option<Lines>,
     /// The locations that replace [`Reserve::locations`]; `None` keeps them. Unshipped units elsewhere move to these locations.
     pub locations: Option<Vec<String>>,
@@ -215,7 +215,7 @@ pub struct Configure {
     pub low_stock: Option<i64>,
     /// Whether the SKU gives up its own threshold, and follows the [default](crate::DefaultThreshold) again. `low_stock` overrides it.
     pub resets_low_stock: bool,
-    /// Number of units that may be promised beyond the stock, 0 to [`MAX_QUANTITY`]. A limit below the present backorders leaves the
+    /// Number of units that may be promised beyond the stock, 0 to [`MAX_QUANTITY`]. A limit below the current backorders leaves the
     /// SKU short. Confirmed orders stay, but carts can be confirmed only within the new limit.
     pub backorder_limit: Option<i64>,
     /// Whether the limit returns to 0, as if it had never been set. `backorder_limit` overrides it.

@@ -75,7 +75,7 @@ struct Ledger {
 }
 
 impl ReservationMovements {
-    /// Finds the movements of the SKUs that a reservation has now, including those under their former SKUs.
+    /// Finds the movements of the SKUs that a reservation has now, including those under their previous SKUs.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -109,7 +109,7 @@ impl ReservationMovements {
 }
 
 impl Ledger {
-    /// Finds the versions from the creation of a reservation to its last change, or to the present if it is open.
+    /// Finds the versions from the creation of a reservation to its last change, or to the current time if it is open.
     async fn versions_during(
         &self,
         store: &Store,
@@ -146,8 +146,8 @@ async fn ledgers(store: &Store, reservation: &Reservation) -> Result<Vec<Ledger>
         if ledgers.len() > MAX_CART_SKUS {
             break;
         }
-        let former = former_skus::of(store, &sku).await?;
-        ledgers.extend(former.into_iter().map(|name| Ledger {
+        let previous = former_skus::of(store, &sku).await?;
+        ledgers.extend(previous.into_iter().map(|name| Ledger {
             sku: name.sku,
             versions: name.epoch + 1..name.last_version + 1,
             present_sku: sku.clone(),

@@ -20,7 +20,7 @@ use crate::backend::corrupt;
 use crate::error::{Invalid, StockError};
 
 const PROGRESS: &str = include_str!("sales/progress.sql");
-/// Repeating the present time zone changes nothing.
+/// Repeating the current time zone changes nothing.
 const SET_TIME_ZONE: &str =
     "INSERT INTO stanchion_stock.sales_settings AS s (id, time_zone, redate_after) VALUES (1, $1, $2)
     ON CONFLICT (id) DO UPDATE SET time_zone = excluded.time_zone, redate_after = excluded.redate_after

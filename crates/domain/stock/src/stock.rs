@@ -363,7 +363,7 @@ impl Stock {
         row(self.decide(Action::Configure(configure), key, tx).await?)
     }
 
-    /// Adjusts, transfers or configures on PostgreSQL, if the caller's statement `lock` finds a row. That statement leads the flight of the
+    /// Adjusts, transfers or configures on PostgreSQL, if the caller's statement `lock` finds a row. That statement leads the pipeline of the
     /// stock's own locks, and the writes travel with the commit of `tx`, so the whole transaction takes two round trips.
     ///
     /// The result holds only if that commit succeeds. After a conflict or a duplicate, repeat the transaction.

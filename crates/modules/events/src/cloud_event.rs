@@ -296,7 +296,7 @@ impl Encoder {
     }
 }
 
-/// Reads the present state of an incident; `None` if it was deleted.
+/// Reads the current state of an incident; `None` if it was deleted.
 async fn read_incident(store: &Store, id: Uuid) -> Result<Option<Incident>, StoreError> {
     let stored = stanchion_incident::backend::list(store, id, 1).await?;
     let mut incidents = stored.into_iter().filter_map(|(_, incident)| incident);

@@ -14,8 +14,8 @@ pub(crate) fn message(r#type: &str, key: &str, data: &Value) -> Value {
         }
         _ => format!("*{type}* {}", literal(data["slug"].as_str().unwrap_or(key))),
     };
-    if let Some(former) = data["former_slug"].as_str() {
-        text = format!("{text} (formerly {})", literal(former));
+    if let Some(former_slug) = data["former_slug"].as_str() {
+        text = format!("{text} (formerly {})", literal(former_slug));
     }
     if let Some(url) = data["url"].as_str() {
         text = format!("{text}\n<{url}|Open in the console>");

@@ -193,7 +193,7 @@ impl Schedules {
         Ok(Duration::from_micros(left))
     }
 
-    /// Applies the present rules for jobs from outside. The scopes were checked when a schedule was stored.
+    /// Applies the current rules for jobs from outside. The scopes were checked when a schedule was stored.
     fn parsed(&self, rows: Vec<ScheduleRow>) -> Vec<Schedule> {
         let parsed = rows.into_iter().filter_map(|row| {
             let schedule = row.name.clone();

@@ -48,7 +48,7 @@ struct Inner {
 /// Results of the last step.
 #[derive(Debug, Default)]
 struct Published {
-    /// Incidents, and whether the database has their present state.
+    /// Incidents, and whether the database has their current state.
     incidents: BTreeMap<Uuid, (Incident, bool)>,
     burn_rates: Vec<BurnRate>,
     /// Failures of commands, for the timelines.

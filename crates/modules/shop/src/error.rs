@@ -36,7 +36,7 @@ pub enum ShopError {
     /// The search index is missing, behind or damaged, as this sentence says.
     #[error("{0}")]
     SearchUnavailable(String),
-    /// Counts have expected other units on hand. Contains each SKU with its present units.
+    /// Counts have expected other units on hand. Contains each SKU with its current units.
     #[error(
         "the stock has changed since it was read: check the quantities, and send the current ones as `expected`"
     )]
@@ -127,7 +127,7 @@ impl ShopError {
         matches!(self.of_store(), Some(StoreError::CommitUnknown(_)))
     }
 
-    /// Whether the present state of a product has rejected the write. The client then reads this state and tries again.
+    /// Whether the current state of a product has rejected the write. The client then reads this state and tries again.
     pub fn depends_on_state(&self) -> bool {
         matches!(
             self,

@@ -17,7 +17,7 @@ use crate::access::can_read_inactive;
 pub enum ProductRef {
     /// An id, which may not exist.
     Id(Uuid),
-    /// A present or former slug.
+    /// A current or previous slug.
     Slug(String),
 }
 

@@ -50,7 +50,7 @@ problem_kinds! {
     TOO_MANY_LOCATIONS = "too-many-locations", CONFLICT, "Too many locations";
     /// Concurrent changes of the same stock made all attempts fail.
     STOCK_CONTENDED = "stock-contended", CONFLICT, "Stock changed concurrently";
-    /// Counts have expected other units on hand; `stock` lists the present ones.
+    /// Counts have expected other units on hand; `stock` lists the current ones.
     STOCK_CHANGED = "stock-changed", CONFLICT, "Stock differs from the expected units";
     /// The product has the maximum number of images.
     TOO_MANY_IMAGES = "too-many-images", CONFLICT, "Too many images";

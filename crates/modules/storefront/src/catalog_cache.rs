@@ -82,7 +82,7 @@ pub struct CachedProduct {
     pub hash: u64,
     /// Id of the product.
     pub id: Uuid,
-    /// Its present slug.
+    /// Its current slug.
     pub slug: String,
     /// Key of its main category.
     pub main_category: Option<String>,
@@ -474,7 +474,7 @@ impl CatalogCache {
         Ok(())
     }
 
-    /// Applies all committed changes if the feed can be read. Call it before a write is rejected because of the present state of a
+    /// Applies all committed changes if the feed can be read. Call it before a write is rejected because of the current state of a
     /// product, so that the client can read this state.
     pub async fn catch_up(&self) {
         let _cached_entries_stay_usable = self.invalidator.catch_up().await;

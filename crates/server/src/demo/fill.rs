@@ -291,13 +291,13 @@ async fn add_bundle(products: &Products, currency: &str) -> Result<(), ShopError
 /// Pretends that the variants and the market are as old as the first delivery, and that the sales have only just begun. A storefront then
 /// has prices to cross out, and the reports find variants that have not sold. No cache or index has read them yet.
 async fn backdate(store: &Store) -> Result<(), StoreError> {
-    const FORMER_PRICES: &str = "INSERT INTO stanchion_catalog.former_prices (variant_id, replaced_at, regular_price)
+    const PREVIOUS_PRICES: &str = "INSERT INTO stanchion_catalog.former_prices (variant_id, replaced_at, regular_price)
         SELECT id, updated_at, regular_price FROM stanchion_catalog.variants WHERE sale_price IS NOT NULL ON CONFLICT DO NOTHING";
     const VARIANTS: &str = "UPDATE stanchion_catalog.variants SET created_at = updated_at - $1";
     const OF_MARKET: &str =
         "UPDATE stanchion_catalog.markets SET updated_at = now() - $1 WHERE key = $2";
     let queries = [
-        Query::new("demo_backdate", FORMER_PRICES),
+        Query::new("demo_backdate", PREVIOUS_PRICES),
         Query::new("demo_backdate", VARIANTS).bind_duration(orders::SHOP_AGE),
         Query::new("demo_backdate", OF_MARKET)
             .bind_duration(orders::SHOP_AGE)

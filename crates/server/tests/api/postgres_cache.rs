@@ -172,9 +172,9 @@ async fn a_client_can_repeat_a_rejected_write(cluster: Cluster) {
     let old = tag(&cluster.servers[1].visit(&cluster.path).fetch().await);
     cluster.rename(0, "*", "New").await;
     problem(cluster.rename(1, &old, "Lost").await, "precondition-failed").await;
-    let present = tag(&cluster.servers[1].visit(&cluster.path).fetch().await);
+    let current = tag(&cluster.servers[1].visit(&cluster.path).fetch().await);
     assert_eq!(
-        cluster.rename(1, &present, "Newer").await.status(),
+        cluster.rename(1, &current, "Newer").await.status(),
         StatusCode::OK
     );
 }

@@ -1,5 +1,5 @@
 //! The round trips to PostgreSQL of each main route, and whether its statements are planned again. Unlike a duration, neither depends on
-//! the machine. Run the tests with `--nocapture` to see every flight.
+//! the machine. Run the tests with `--nocapture` to see every pipeline.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -168,21 +168,21 @@ impl MeasuredServer {
     }
 
     fn check_round_trips(&mut self, name: &str, limit: usize) {
-        let mut flights = 0;
+        let mut pipelines = 0;
         let mut counts = BTreeMap::<Exchange, usize>::new();
         for exchange in self.proxy.take_exchanges() {
             if !is_background(&exchange) {
-                flights += exchange.flights.len();
+                pipelines += exchange.pipelines.len();
                 *counts.entry(exchange).or_default() += 1;
             }
         }
         // Rounding ignores rare work, such as a new connection.
-        let round_trips = (flights + MEASURED / 2) / MEASURED;
+        let round_trips = (pipelines + MEASURED / 2) / MEASURED;
         let summary = format!("{name}: {round_trips} round trips, at most {limit}");
         writeln!(self.report, "{summary}").unwrap();
         for (exchange, count) in counts {
             writeln!(self.report, "  {count} times in {MEASURED} requests").unwrap();
-            for (number, flight) in (1..).zip(exchange.flights) {
+            for (number, pipeline) in (1..).zip(exchange.pipelines) {
                 for sql in flight {
                     writeln!(self.report, "    {number}: {:.110}", one_line(&sql)).unwrap();
                 }
@@ -203,7 +203,7 @@ impl MeasuredServer {
 }
 
 fn is_background(exchange: &Exchange) -> bool {
-    let mut statements = exchange.flights.iter().flatten();
+    let mut statements = exchange.pipelines.iter().flatten();
     statements.any(|sql| BACKGROUND.iter().any(|part| sql.contains(part)))
 }
 

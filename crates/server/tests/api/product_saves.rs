@@ -71,7 +71,7 @@ async fn patch_if_match(shop: &Shop, path: &str, tag: &str, body: Value) -> Resp
     request.json(&body).fetch().await
 }
 
-/// Saves on top of the present version.
+/// Saves on top of the current version.
 async fn save(shop: &Shop, body: Value) -> Response {
     patch_if_match(shop, TEE, &read_tag(shop, DETAILS).await, body).await
 }
@@ -223,8 +223,8 @@ async fn only_edits_of_the_same_part_conflict(shop: Shop) {
     assert_eq!(prices, json!([2100, 2200]));
 
     // The variants of the copy have their versions, so not even a new tag lets it undo the prices.
-    let present = read_tag(&shop, TEE).await;
-    let stale_copy = shop.request(Method::PUT, TEE).header("if-match", present);
+    let current = read_tag(&shop, TEE).await;
+    let stale_copy = shop.request(Method::PUT, TEE).header("if-match", current);
     for response in [
         patch_if_match(&shop, &small, &tags[0], price(1)).await,
         patch_if_match(&shop, &small, &form, price(1)).await,

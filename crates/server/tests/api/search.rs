@@ -14,7 +14,7 @@ on_both_databases! {
     a_page_has_products_facets_and_corrections
     only_editors_find_disabled_variants_and_only_if_they_ask
     items_follow_changes_of_variants_stock_and_categories
-    a_category_is_found_by_its_present_name_and_those_of_its_ancestors
+    a_category_is_found_by_its_current_name_and_those_of_its_ancestors
     prices_have_the_currency_of_the_shop_and_nothing_private
     only_a_back_office_counts_matches_in_descriptions
     a_back_office_can_keep_strong_and_weak_matches_apart
@@ -359,7 +359,7 @@ async fn attribute_filters_and_facets_ignore_case(world: World) {
     );
 }
 
-async fn a_category_is_found_by_its_present_name_and_those_of_its_ancestors(world: World) {
+async fn a_category_is_found_by_its_current_name_and_those_of_its_ancestors(world: World) {
     let shop = hoodie_shop(world).await;
     shop.ok(Method::PUT, "/v1/categories/c7", json!({"name": "Outlet"}))
         .await;

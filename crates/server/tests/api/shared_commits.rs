@@ -156,7 +156,7 @@ async fn new_prices_share_commits_and_do_not_wait_for_a_locked_variant() {
     assert_eq!(locked.await.unwrap(), StatusCode::OK);
 }
 
-/// Stops each write of a product in its last flight, while another session holds the advisory lock 1.
+/// Stops each write of a product in its last pipeline, while another session holds the advisory lock 1.
 const HOLD_WRITES: &str = "
 CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0
     AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
@@ -224,7 +224,7 @@ async fn an_unknown_commit_and_a_dropped_request_still_reach_the_cache() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn a_deadlock_in_the_last_flight_of_a_new_product_is_retried() {
+async fn a_deadlock_in_the_last_pipeline_of_a_new_product_is_retried() {
     let database = migrated_postgres().await;
     let world = World::over(database.url(), Options::default()).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;

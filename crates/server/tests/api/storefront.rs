@@ -406,9 +406,9 @@ async fn an_old_slug_leads_to_its_category_until_another_takes_it(shop: Shop) {
         let path = format!("/v1/categories/{key}");
         shop.patch(&path, json!({"slug": slug})).await;
     };
-    let assert_leads_to = async |slug: &str, present_slug: &str, sku: &str| {
+    let assert_leads_to = async |slug: &str, current_slug: &str, sku: &str| {
         let (_, category) = read_public(&shop, &format!("/v1/categories/{slug}")).await;
-        assert_eq!(category["slug"], present_slug, "{slug}");
+        assert_eq!(category["slug"], current_slug, "{slug}");
         for route in ["search?", "products?", "search?q=lamp&"] {
             let (_, page) = read_public(&shop, &format!("/v1/{route}category={slug}")).await;
             assert_eq!(page["items"][0]["variant"]["sku"], sku, "{route}{slug}");
@@ -416,7 +416,7 @@ async fn an_old_slug_leads_to_its_category_until_another_takes_it(shop: Shop) {
             assert_eq!(page["unmatched_filters"], json!([]), "{route}{slug}");
         }
         let (_, page) = read_public(&shop, &format!("/v1/search?category={slug}")).await;
-        assert_eq!(page["category"]["slug"], present_slug, "{slug}");
+        assert_eq!(page["category"]["slug"], current_slug, "{slug}");
     };
     set_slug("Desk", "office").await;
     set_slug("Desk", "study").await;

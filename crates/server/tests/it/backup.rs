@@ -106,7 +106,7 @@ fn reserve(server: &Server) -> RequestBuilder {
     request.header("idempotency-key", "cart-1").json(&body)
 }
 
-/// Creates a product with a disabled variant, a linked image, a former slug and a former price. Returns the paths of the product, its
+/// Creates a product with a disabled variant, a linked image, a previous slug and a previous price. Returns the paths of the product, its
 /// image and its price history.
 async fn fill_tent(server: &Server) -> [String; 3] {
     let product = json!({

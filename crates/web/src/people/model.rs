@@ -117,7 +117,7 @@ pub struct Browser {
     pub address: IpAddr,
     /// Its `User-Agent`, of which the first 256 characters are stored.
     pub user_agent: Option<String>,
-    /// Its present session cookie. That session ends.
+    /// Its current session cookie. That session ends.
     pub replaced: Option<Secret>,
 }
 

@@ -106,7 +106,7 @@ impl SimStore {
                 }
                 if self.database.is(Wrong::SettlesStaleLines) {
                     found.lines.clone_from(&read.lines);
-                } else if self.database.is(Wrong::AsksThePresentSwitch) {
+                } else if self.database.is(Wrong::AsksTheCurrentSwitch) {
                     let lines = found.lines.iter_mut();
                     for line in lines.filter(|line| seen.uncounted.contains(&line.sku)) {
                         line.counted = false;

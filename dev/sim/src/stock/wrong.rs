@@ -21,8 +21,8 @@ pub enum Wrong {
     ForgetsRefusals,
     /// A step of a reservation uses the lines that its caller has read, although they were amended since.
     SettlesStaleLines,
-    /// The present switch of a SKU decides whether a line holds units, instead of the line's record.
-    AsksThePresentSwitch,
+    /// The current switch of a SKU decides whether a line holds units, instead of the line's record.
+    AsksTheCurrentSwitch,
     /// The sum of all locations is checked, but the units are reserved at one of them.
     ReservesAtOneLocation,
     /// Each line of a cart is checked alone, although a kit shares a component with another line.
@@ -50,7 +50,7 @@ impl Wrong {
         Self::KeepsVersions,
         Self::ForgetsRefusals,
         Self::SettlesStaleLines,
-        Self::AsksThePresentSwitch,
+        Self::AsksTheCurrentSwitch,
         Self::ReservesAtOneLocation,
         Self::ChecksEachLineAlone,
         Self::MovesHoldsUnchecked,

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 
 use crate::Direction;
 
-/// The driver writes a flight at once, or in parts of at least this size.
+/// The driver writes a pipeline at once, or in parts of at least this size.
 const PART_BYTES: usize = 8 * 1024;
 /// The longest wait for the next part.
 const NEXT_PART: Duration = Duration::from_millis(50);
@@ -30,7 +30,7 @@ pub struct PostgresProxy {
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Exchange {
     /// The statements of each round trip. A new one begins whenever the client sends something after it has received a response.
-    pub flights: Vec<Vec<String>>,
+    pub pipelines: Vec<Vec<String>>,
 }
 
 /// A connection that has stopped in one direction. It continues when this value is dropped.
@@ -90,7 +90,7 @@ impl PostgresProxy {
 
     /// Lets this many messages pass in one direction, and holds back the rest.
     ///
-    /// Counting starts with the next flight that contains the text `sql`, and stays on its connection, so background tasks do not disturb
+    /// Counting starts with the next pipeline that contains the text `sql`, and stays on its connection, so background tasks do not disturb
     /// it. The future is ready when a message is held back. Dropping it cancels the pause.
     pub fn pause_after(
         &self,
@@ -205,7 +205,7 @@ impl Message {
     }
 }
 
-/// Reads all messages that were sent together. If the first were forwarded early, its response would seem to divide the flight.
+/// Reads all messages that were sent together. If the first were forwarded early, its response would seem to divide the pipeline.
 async fn read_available(from: &mut BufReader<ReadHalf<'_>>) -> io::Result<Vec<Message>> {
     let mut messages = Vec::new();
     let mut bytes = 0;
@@ -268,15 +268,15 @@ impl Session {
         {
             self.breakpoint = shared.breakpoint.take();
         }
-        let is_new_flight = std::mem::take(&mut self.has_response);
-        if is_new_flight && !self.is_in_transaction {
+        let is_new_pipeline = std::mem::take(&mut self.has_response);
+        if is_new_pipeline && !self.is_in_transaction {
             self.exchange = Arc::default();
             shared.exchanges.push(Arc::clone(&self.exchange));
         }
-        let flights = &mut lock(&self.exchange).flights;
-        match flights.last_mut() {
-            Some(flight) if !is_new_flight => flight.extend(statements),
-            _ => flights.push(statements),
+        let pipelines = &mut lock(&self.exchange).pipelines;
+        match pipelines.last_mut() {
+            Some(pipeline) if !is_new_pipeline => pipeline.extend(statements),
+            _ => pipelines.push(statements),
         }
     }
 

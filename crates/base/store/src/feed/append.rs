@@ -47,7 +47,7 @@ pub fn append_sqlite(
     Ok(())
 }
 
-/// Returns the statement that appends changes, like [`append_sqlite`]. It belongs behind the writes of its flight.
+/// Returns the statement that appends changes, like [`append_sqlite`]. It belongs behind the writes of its pipeline.
 pub fn append_postgres(changes: &[Change]) -> PgQuery {
     if let [change] = changes {
         return query(APPEND_ONE_POSTGRES)

@@ -52,7 +52,7 @@ pub fn note_sqlite(
     Ok(())
 }
 
-/// Returns the statements that note changed keys, for the flight that changes them.
+/// Returns the statements that note changed keys, for the pipeline that changes them.
 pub fn note_postgres(keys: &[&str]) -> Vec<PgQuery> {
     notes(keys)
         .map(|note| query(NOTE_POSTGRES).bind(note))

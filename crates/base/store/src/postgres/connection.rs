@@ -9,12 +9,12 @@ use stanchion_kernel::calls::{self, CallKind};
 use super::error::Cause;
 use super::manager::Lease;
 use super::request::{Kind, Request, Response};
-use super::{Executor, Flight, PgError, Pool, Responses};
+use super::{Executor, PgError, Pipeline, Pool, Responses};
 use crate::{delay, observe};
 
-/// A connection without a transaction. A flight on it either only reads, or has a single statement.
+/// A connection without a transaction. A pipeline on it either only reads, or has a single statement.
 ///
-/// Behind a pooler each flight gets a transaction, which keeps its statements on one server connection and carries our timeouts.
+/// Behind a pooler each pipeline gets a transaction, which keeps its statements on one server connection and carries our timeouts.
 pub struct Connection {
     pub(super) wire: Lease,
     pub(super) pool: Pool,
@@ -29,12 +29,12 @@ impl std::fmt::Debug for Connection {
 }
 
 impl Connection {
-    /// Whether the server has sent a warning during the last flight.
+    /// Whether the server has sent a warning during the last pipeline.
     pub(crate) fn has_warned(&self) -> bool {
         self.wire.has_warned()
     }
 
-    /// Waits for the rest of a flight that has failed, or whose future was dropped.
+    /// Waits for the rest of a pipeline that has failed, or whose future was dropped.
     pub(super) async fn drain(&mut self) -> Result<(), PgError> {
         tokio::time::timeout(self.timeout, self.wire.drain())
             .await
@@ -117,10 +117,10 @@ impl Connection {
         Ok(())
     }
 
-    async fn send_once(&mut self, flight: &Flight) -> Result<Vec<Response>, PgError> {
+    async fn send_once(&mut self, pipeline: &Pipeline) -> Result<Vec<Response>, PgError> {
         self.drain().await?;
-        if flight.is_empty() || !self.pool.is_pooled() {
-            return self.exchange(&flight.0).await;
+        if pipeline.is_empty() || !self.pool.is_pooled() {
+            return self.exchange(&pipeline.0).await;
         }
         let mut requests = Vec::new();
         if self.pool.is_for_writes {
@@ -128,20 +128,20 @@ impl Connection {
         } else {
             requests.push(self.pool.begin_request());
         }
-        let own = requests.len()..requests.len() + flight.0.len();
-        requests.extend_from_slice(&flight.0);
+        let own = requests.len()..requests.len() + pipeline.0.len();
+        requests.extend_from_slice(&pipeline.0);
         requests.push(Request::new(Kind::Commit, "COMMIT").into());
         Ok(self.exchange(&requests).await?.drain(own).collect())
     }
 }
 
 impl Executor for Connection {
-    fn send(&mut self, flight: Flight) -> BoxFuture<'_, Result<Responses, PgError>> {
+    fn send(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<Responses, PgError>> {
         Box::pin(async move {
-            let responses = match self.send_once(&flight).await {
+            let responses = match self.send_once(&pipeline).await {
                 // The statement has not run, and the connection no longer uses its prepared ones.
                 Err(failure) if failure.cause == Cause::OutdatedStatement => {
-                    self.send_once(&flight).await
+                    self.send_once(&pipeline).await
                 }
                 responses => responses,
             };

@@ -12,7 +12,7 @@ use crate::observe::Fault;
 /// The text in the error that [`PgQuery::expect_rows`](super::PgQuery::expect_rows) raises. PostgreSQL quotes it in every language.
 pub(super) const WRONG_ROW_COUNT: &str = "stanchion expected another number of rows than ";
 
-/// The failure of a flight. `?` converts it to a [`StoreError`]. If the flight commits, use [`StoreError::of_commit`] instead.
+/// The failure of a pipeline. `?` converts it to a [`StoreError`]. If the pipeline commits, use [`StoreError::of_commit`] instead.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{error}")]
 pub struct PgError {

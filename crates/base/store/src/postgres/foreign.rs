@@ -1,4 +1,4 @@
-//! Flights in a transaction from the application's own sqlx pool. sqlx cannot pipeline, so each statement costs a round trip.
+//! Pipelines in a transaction from the application's own sqlx pool. sqlx cannot pipeline, so each statement costs a round trip.
 
 use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
@@ -11,17 +11,17 @@ use tokio_postgres::types::Type;
 use super::request::{Kind, Request, Response};
 use super::row::Source;
 use super::value::{BoxError, Encoded};
-use super::{Executor, Flight, InTransaction, PgError, PgRow, Responses, Savepoint};
+use super::{Executor, InTransaction, PgError, PgRow, Pipeline, Responses, Savepoint};
 use crate::StoreError;
 
 impl Executor for sqlx::PgTransaction<'_> {
-    fn send(&mut self, flight: Flight) -> BoxFuture<'_, Result<Responses, PgError>> {
+    fn send(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<Responses, PgError>> {
         Box::pin(async move {
-            for request in &flight.0 {
+            for request in &pipeline.0 {
                 request.check()?;
             }
             let mut responses = Vec::new();
-            for request in &flight.0 {
+            for request in &pipeline.0 {
                 let response = execute(self, request).await;
                 responses.push(response.map_err(|error| request.explain(error.into()))?);
             }
@@ -31,8 +31,8 @@ impl Executor for sqlx::PgTransaction<'_> {
 }
 
 impl InTransaction for sqlx::PgTransaction<'_> {
-    fn defer(&mut self, flight: Flight) -> BoxFuture<'_, Result<(), PgError>> {
-        Box::pin(async move { self.send(flight).await.map(drop) })
+    fn defer(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<(), PgError>> {
+        Box::pin(async move { self.send(pipeline).await.map(drop) })
     }
 
     fn savepoint(&mut self) -> BoxFuture<'_, Result<Box<dyn Savepoint + '_>, PgError>> {

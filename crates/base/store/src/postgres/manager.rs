@@ -1,7 +1,7 @@
 //! Opens, checks and replaces the connections of the pools.
 //!
 //! A server can disappear without closing its connections, and TCP alone would wait for about 15 minutes. So a connection is checked
-//! after a pause. The same checks replace read-only connections, which would stay on the former primary after a switchover.
+//! after a pause. The same checks replace read-only connections, which would stay on the previous primary after a switchover.
 
 use std::error::Error as _;
 use std::io;
@@ -21,7 +21,7 @@ use super::options::Options;
 use super::wire::Wire;
 use super::{PgError, ServerState, pooler, script};
 
-/// Timeout for the check of a connection, and for the rest of an abandoned flight.
+/// Timeout for the check of a connection, and for the rest of an abandoned pipeline.
 const PING: Duration = Duration::from_secs(1);
 /// Idle time after which a connection is checked before its next use.
 const PING_AFTER: Duration = Duration::from_secs(1);

@@ -15,7 +15,7 @@ use super::manager::{Connections, Lease, Manager};
 use super::reachability::Reachability;
 use super::request::{Kind, Request};
 use super::wire::Wire;
-use super::{Connection, Executor, Flight, PgError, Responses, ServerState, options};
+use super::{Connection, Executor, PgError, Pipeline, Responses, ServerState, options};
 use crate::{Reserved, StoreConfig, StoreError};
 
 /// Time after which reserved work also waits for its other pool, because another caller may have taken the free connection.
@@ -243,13 +243,13 @@ fn has_spare(pool: &Connections) -> bool {
 }
 
 impl Executor for &Pool {
-    fn send(&mut self, flight: Flight) -> BoxFuture<'_, Result<Responses, PgError>> {
-        Box::pin(async move { self.acquire().await?.send(flight).await })
+    fn send(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<Responses, PgError>> {
+        Box::pin(async move { self.acquire().await?.send(pipeline).await })
     }
 }
 
 impl Executor for Pool {
-    fn send(&mut self, flight: Flight) -> BoxFuture<'_, Result<Responses, PgError>> {
-        Box::pin(async move { self.acquire().await?.send(flight).await })
+    fn send(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<Responses, PgError>> {
+        Box::pin(async move { self.acquire().await?.send(pipeline).await })
     }
 }

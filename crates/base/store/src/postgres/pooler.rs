@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::options::{BEGIN, Options};
 use super::request::{Kind, Request};
 use super::wire::Wire;
-use super::{Executor as _, Flight, PgError, Responses, query_scalar};
+use super::{Executor as _, PgError, Pipeline, Responses, query_scalar};
 
 /// A PgBouncer that tracks prepared statements gives them names of its own. This statement looks for itself.
 const IS_RENAMED: &str = "SELECT coalesce(bool_and(name LIKE 'PGBOUNCER%'), false) FROM pg_prepared_statements WHERE statement = $1";
@@ -26,10 +26,10 @@ pub(super) async fn probe(options: Options, timeout: Duration) -> bool {
 
 pub(super) async fn tracks_statements(wire: &mut Wire) -> Result<bool, PgError> {
     let begin = Request::new(Kind::Begin, BEGIN);
-    wire.send(Flight(vec![begin.into()])).await?;
-    let mut flight = Flight::new();
-    let is_renamed = flight.add(query_scalar(IS_RENAMED).bind(IS_RENAMED));
-    let response = wire.run_named(flight.0.remove(0)).await?;
+    wire.send(Pipeline(vec![begin.into()])).await?;
+    let mut pipeline = Pipeline::new();
+    let is_renamed = pipeline.add(query_scalar(IS_RENAMED).bind(IS_RENAMED));
+    let response = wire.run_named(pipeline.0.remove(0)).await?;
     // This closes the statement within the transaction. Another pooler would leave it on its server connection.
     let is_renamed = Responses(vec![response]).one(is_renamed)?;
     wire.reset().await?;

@@ -3,13 +3,13 @@
 use std::borrow::Cow;
 
 use super::request::{Kind, Request, SizeLimit};
-use super::{Decode, Executor, Flight, FromRow, Parameter, PgError, PgRow, Responses, Slot};
+use super::{Decode, Executor, FromRow, Parameter, PgError, PgRow, Pipeline, Responses, Slot};
 use crate::StoreError;
 
-/// A statement with its values, whose rows are read as `T`. Run it alone, or [add](Flight::add) it to a flight.
+/// A statement with its values, whose rows are read as `T`. Run it alone, or [add](Pipeline::add) it to a pipeline.
 ///
 /// Its columns must have built-in types or domains of them. Cast an array of a domain, as in `array_agg(sku)::text[]`, because the driver
-/// would look that type up in the middle of a flight.
+/// would look that type up in the middle of a pipeline.
 #[derive(Debug)]
 #[must_use]
 pub struct PgQuery<T = PgRow> {
@@ -59,7 +59,7 @@ impl<T> PgQuery<T> {
         self
     }
 
-    /// Records the statement's duration under `name`, for metrics, traces and incident reports. In a flight, that is the time from the
+    /// Records the statement's duration under `name`, for metrics, traces and incident reports. In a pipeline, that is the time from the
     /// previous response to its own, so the first name also gets the network's delay.
     pub fn named(mut self, name: &'static str) -> Self {
         self.request.name = Some(name);
@@ -75,7 +75,7 @@ impl<T> PgQuery<T> {
     /// Makes an `INSERT`, `UPDATE` or `DELETE` fail with `error` unless it changes exactly this many rows. A statement that starts with
     /// `SELECT` must find as many, and returns none of them.
     ///
-    /// The server does the check, because the `COMMIT` of the same flight has run by the time that we see a count. The statement must
+    /// The server does the check, because the `COMMIT` of the same pipeline has run by the time that we see a count. The statement must
     /// have no `RETURNING`, and all its values must be bound before this call.
     pub fn expect_rows(self, rows: usize, error: fn() -> StoreError) -> Self {
         let mut query = self.bind(i64::try_from(rows).unwrap_or(i64::MAX));
@@ -95,7 +95,7 @@ impl<T> PgQuery<T> {
         self
     }
 
-    /// Replaces the statement's errors, for example a duplicate key with a conflict. This also applies if it fails in a later flight.
+    /// Replaces the statement's errors, for example a duplicate key with a conflict. This also applies if it fails in a later pipeline.
     pub fn map_err(mut self, map: fn(StoreError) -> StoreError) -> Self {
         self.request.map_error = map;
         self
@@ -126,8 +126,8 @@ impl<T> PgQuery<T> {
     }
 
     async fn run(self, mut executor: impl Executor) -> Result<(Responses, Slot<T>), PgError> {
-        let mut flight = Flight::new();
-        let slot = flight.add(self);
-        Ok((executor.send(flight).await?, slot))
+        let mut pipeline = Pipeline::new();
+        let slot = pipeline.add(self);
+        Ok((executor.send(pipeline).await?, slot))
     }
 }

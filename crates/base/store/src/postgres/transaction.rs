@@ -6,16 +6,16 @@ use std::time::Duration;
 use futures_util::future::{self, BoxFuture};
 
 use super::request::{Kind, Request};
-use super::{Connection, Executor, Flight, PgError, Responses, script};
+use super::{Connection, Executor, PgError, Pipeline, Responses, script};
 use crate::{StoreError, observe};
 
 const LONG_WORK: &str = include_str!("long_work.sql");
 
 /// An open transaction that someone else commits: a [`PgTransaction`], or one from the application's own sqlx pool.
 pub trait InTransaction: Executor {
-    /// Adds statements whose results are not needed. They are sent ahead of the next flight, which is usually the commit, and their
-    /// errors are then reported for that flight. A transaction of sqlx runs them at once.
-    fn defer(&mut self, flight: Flight) -> BoxFuture<'_, Result<(), PgError>>;
+    /// Adds statements whose results are not needed. They are sent ahead of the next pipeline, which is usually the commit, and their
+    /// errors are then reported for that pipeline. A transaction of sqlx runs them at once.
+    fn defer(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<(), PgError>>;
 
     /// Begins a part that can be rolled back alone. In a [`PgTransaction`] that has begun, this costs no round trip.
     fn savepoint(&mut self) -> BoxFuture<'_, Result<Box<dyn Savepoint + '_>, PgError>>;
@@ -65,20 +65,20 @@ impl PgTransaction {
         script(LONG_WORK).execute(self).await.map(drop)
     }
 
-    /// Sends the deferred statements and `COMMIT` in one flight. If the future is dropped, the transaction can still commit.
+    /// Sends the deferred statements and `COMMIT` in one pipeline. If the future is dropped, the transaction can still commit.
     ///
     /// # Errors
     /// [`StoreError::CommitUnknown`] if the connection was lost or the server did not respond. Otherwise the first error of the
     /// transaction, and nothing is stored.
     pub async fn commit(self) -> Result<(), StoreError> {
-        self.commit_with(Flight::new()).await.map(drop)
+        self.commit_with(Pipeline::new()).await.map(drop)
     }
 
-    /// Like [`PgTransaction::commit`], with some last statements in the same flight.
-    pub async fn commit_with(mut self, mut flight: Flight) -> Result<Responses, StoreError> {
+    /// Like [`PgTransaction::commit`], with some last statements in the same pipeline.
+    pub async fn commit_with(mut self, mut pipeline: Pipeline) -> Result<Responses, StoreError> {
         Box::pin(self.begin()).await?;
-        flight.0.push(Request::new(Kind::Commit, "COMMIT").into());
-        let responses = self.send(flight).await;
+        pipeline.0.push(Request::new(Kind::Commit, "COMMIT").into());
+        let responses = self.send(pipeline).await;
         // The server reports an error before it releases the locks, so a retry could find its own rows locked.
         let _lost_connection = self.connection.drain().await;
         let responses = responses.map_err(StoreError::of_commit)?;
@@ -94,7 +94,7 @@ impl PgTransaction {
         if self.has_begun {
             self.deferred.clear();
             let rollback = Request::new(Kind::Rollback, "ROLLBACK");
-            self.send(Flight(vec![rollback.into()])).await?;
+            self.send(Pipeline(vec![rollback.into()])).await?;
         }
         Ok(())
     }
@@ -115,7 +115,7 @@ impl PgTransaction {
 }
 
 impl Executor for PgTransaction {
-    fn send(&mut self, flight: Flight) -> BoxFuture<'_, Result<Responses, PgError>> {
+    fn send(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<Responses, PgError>> {
         Box::pin(async move {
             // Even a `BEGIN` can be canceled, and each write behind it would then commit alone.
             if !self.deferred.is_empty() {
@@ -128,7 +128,7 @@ impl Executor for PgTransaction {
                 requests.push(self.connection.pool.begin_request());
             }
             let earlier = requests.len();
-            requests.extend(flight.0);
+            requests.extend(pipeline.0);
             let mut responses = self.connection.exchange(&requests).await?;
             responses.drain(..earlier);
             Ok(Responses(responses))
@@ -137,8 +137,8 @@ impl Executor for PgTransaction {
 }
 
 impl InTransaction for PgTransaction {
-    fn defer(&mut self, flight: Flight) -> BoxFuture<'_, Result<(), PgError>> {
-        self.deferred.extend(flight.0);
+    fn defer(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<(), PgError>> {
+        self.deferred.extend(pipeline.0);
         Box::pin(future::ok(()))
     }
 
@@ -201,7 +201,7 @@ impl Savepoint for OwnSavepoint<'_> {
         Self: 'a,
     {
         self.defer_rollback();
-        Box::pin(async move { self.transaction.send(Flight::new()).await.map(drop) })
+        Box::pin(async move { self.transaction.send(Pipeline::new()).await.map(drop) })
     }
 }
 

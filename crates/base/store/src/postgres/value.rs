@@ -12,7 +12,7 @@ pub(super) type BoxError = Box<dyn Error + Send + Sync>;
 /// A value that a statement can take: an [`Element`], or a list of them as an array.
 ///
 /// Each parameter declares its type. PostgreSQL would otherwise infer one of our domains, which the driver has to look up in the middle
-/// of a flight.
+/// of a pipeline.
 pub trait Parameter: ToSql {
     #[doc(hidden)]
     const TYPE: Type;

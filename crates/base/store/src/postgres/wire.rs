@@ -1,10 +1,10 @@
 //! One socket to PostgreSQL, and the responses that are still due on it.
 //!
-//! Pipelining can commit half a write. Take the flight `UPDATE`, `INSERT`, `COMMIT`. If the `INSERT` first had to wait for its
+//! Pipelining can commit half a write. Take the pipeline `UPDATE`, `INSERT`, `COMMIT`. If the `INSERT` first had to wait for its
 //! preparation, or could not be encoded, the `COMMIT` would overtake it. If it failed, the `COMMIT` would roll back, and the driver would
 //! report that as a success. So:
 //!
-//! * The driver has no task of its own, and writes only while we wait for a response. By then the whole flight is in its queue.
+//! * The driver has no task of its own, and writes only while we wait for a response. By then the whole pipeline is in its queue.
 //! * No statement waits for its preparation. The first call sends the text with the values, and prepares it for later calls.
 //! * We follow the state of the transaction, and each response after a failure repeats the first error.
 //! * Due responses belong to the wire and not to a caller's future, so they are still read if that future is dropped.
@@ -29,7 +29,7 @@ use super::error::Cause;
 use super::options::Options;
 use super::request::{Kind, Request, Response, Signature};
 use super::row::Source;
-use super::{Executor, Flight, PgError, PgRow, Responses};
+use super::{Executor, PgError, PgRow, Pipeline, Responses};
 use crate::StoreError;
 
 /// Number of prepared statements at which a connection is replaced.
@@ -241,7 +241,7 @@ impl Wire {
         self.drain().await;
         if self.is_in_transaction() {
             let rollback = Request::new(Kind::Rollback, "ROLLBACK");
-            self.send(Flight(vec![rollback.into()])).await?;
+            self.send(Pipeline(vec![rollback.into()])).await?;
         }
         Ok(())
     }
@@ -288,7 +288,7 @@ impl Wire {
         !matches!(self.transaction, TransactionState::Idle)
     }
 
-    /// Whether the server has sent a warning during the last flight.
+    /// Whether the server has sent a warning during the last pipeline.
     pub(super) fn has_warned(&self) -> bool {
         self.driver.has_warned
     }
@@ -312,14 +312,14 @@ impl Wire {
     }
 }
 
-/// Sends a flight as it is, without timeouts or metrics.
+/// Sends a pipeline as it is, without timeouts or metrics.
 impl Executor for Wire {
-    fn send(&mut self, flight: Flight) -> BoxFuture<'_, Result<Responses, PgError>> {
+    fn send(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<Responses, PgError>> {
         Box::pin(async move {
             self.drain().await;
-            self.enqueue(&flight.0)?;
+            self.enqueue(&pipeline.0)?;
             let mut responses = Vec::new();
-            for _ in &flight.0 {
+            for _ in &pipeline.0 {
                 responses.push(self.receive().await?);
             }
             Ok(Responses(responses))

@@ -267,8 +267,8 @@ pub(super) async fn another_category_takes_an_old_slug_only_on_request(subject: 
     let derived = put(&subject, "Tops", json!({})).await.expect("created");
     assert_eq!(derived.slug, "tops-2");
     assert_eq!(target(&subject, "tops").await.as_deref(), Some("Men"));
-    let present = put(&subject, "Tops", json!({"slug": "gents"})).await;
-    assert!(errors(present).contains("belongs to `Men`"));
+    let current = put(&subject, "Tops", json!({"slug": "gents"})).await;
+    assert!(errors(current).contains("belongs to `Men`"));
 
     for slug in ["tops", "shirts"] {
         set_slug(&subject, "Tops", slug).await;

@@ -97,7 +97,7 @@ pub(super) async fn a_slug_belongs_to_one_live_product(subject: Subject) {
     assert_eq!(target(&subject, "shirt").await, Some(mug.id));
 }
 
-pub(super) async fn a_former_slug_leads_to_its_product_until_another_takes_it(subject: Subject) {
+pub(super) async fn a_previous_slug_leads_to_its_product_until_another_takes_it(subject: Subject) {
     let rename = async |id, slug: &str| {
         let renamed = subject.edit(id, json!({"slug": slug})).await;
         renamed.expect("renamed");
@@ -108,9 +108,9 @@ pub(super) async fn a_former_slug_leads_to_its_product_until_another_takes_it(su
     for slug in ["one", "two", "three"] {
         assert_eq!(target(&subject, slug).await, Some(first), "{slug}");
     }
-    let present = subject.catalog.ids_of_slugs(&["one", "three"]).await;
-    let present: Vec<_> = present.expect("a result").into_iter().collect();
-    assert_eq!(present, [("three".to_owned(), first)]);
+    let current = subject.catalog.ids_of_slugs(&["one", "three"]).await;
+    let current: Vec<_> = current.expect("a result").into_iter().collect();
+    assert_eq!(current, [("three".to_owned(), first)]);
 
     let second = subject.create(with_slug("B", "one")).await.id;
     assert_eq!(target(&subject, "one").await, Some(second));

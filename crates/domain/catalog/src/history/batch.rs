@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashSet};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::Statement;
 
-use self::undos::{former_components, former_names};
+use self::undos::{previous_components, previous_names};
 use super::later::Later;
 use super::operation::{Edit, Operation};
 use super::planned::Obstacle;
@@ -39,7 +39,7 @@ pub struct Batch {
     now: Timestamp,
     markets: Markets,
     items: Vec<Item>,
-    /// The present owners of the slugs and SKUs that an undo would take back.
+    /// The current owners of the slugs and SKUs that an undo would take back.
     owners: Owners,
     /// All categories, if an undo concerns one.
     categories: Vec<Category>,
@@ -52,7 +52,7 @@ struct Item {
     id: Uuid,
     product: Option<Product>,
     /// The version, images and translations of a deleted product that can still be restored.
-    remains: Option<Product>,
+    tombstone: Option<Product>,
     /// The changes to undo, newest first. An import can change a product several times.
     changes: Vec<Recorded>,
     /// The changes of its stock that are not undone yet; `None` if the action has made none.
@@ -60,7 +60,7 @@ struct Item {
     later: Later,
     /// The deleted images that its changes name.
     images: Vec<DeletedImage>,
-    /// The SKU of a former component that another product has taken.
+    /// The SKU of a previous component that another product has taken.
     replaced_component: Option<String>,
 }
 
@@ -77,7 +77,7 @@ impl Catalog {
             (recorded, recorded_stock, covered) = self.recorded_with_stock(action, ids).await?;
             ids = &ids[..covered];
         }
-        let (slugs, skus) = former_names(&recorded);
+        let (slugs, skus) = previous_names(&recorded);
         let owners = owners::find(&self.store, &slugs, &skus).await?;
         let categories = if recorded
             .iter()
@@ -103,9 +103,10 @@ impl Catalog {
                     .collect();
                 item.stock =
                     (!stock.is_empty()).then(|| pending_undos(action, &stock, &item.changes));
-                self.load_aftermath(&mut item, action, &owners, now).await?;
+                self.load_later_changes(&mut item, action, &owners, now)
+                    .await?;
             }
-            restored_bytes += item.remains.as_ref().map_or(0, Product::json_bytes);
+            restored_bytes += item.tombstone.as_ref().map_or(0, Product::json_bytes);
             items.push(item);
             if restored_bytes > BATCH_BYTES {
                 break;
@@ -125,7 +126,7 @@ impl Catalog {
     }
 
     /// Reads what has become of a product and its components since an action.
-    async fn load_aftermath(
+    async fn load_later_changes(
         &self,
         item: &mut Item,
         action: Uuid,
@@ -136,7 +137,7 @@ impl Catalog {
             return Ok(());
         };
         match &item.product {
-            None => item.remains = self.remains(item.id, now).await?,
+            None => item.tombstone = self.tombstone(item.id, now).await?,
             Some(product) if product.revision.version > newest.version => {
                 item.later = self
                     .later_decisions(action, item.id, newest.version)
@@ -149,7 +150,7 @@ impl Catalog {
         }
         let mut components = BTreeSet::new();
         for diff in item.changes.iter().flat_map(|change| &change.diff.fields) {
-            components.extend(former_components(diff));
+            components.extend(previous_components(diff));
         }
         for sku in components {
             // Both ids start with their time, which also reveals a new product that the history lacks.
@@ -163,7 +164,7 @@ impl Catalog {
         Ok(())
     }
 
-    async fn remains(&self, id: Uuid, now: Timestamp) -> Result<Option<Product>, CatalogError> {
+    async fn tombstone(&self, id: Uuid, now: Timestamp) -> Result<Option<Product>, CatalogError> {
         let query = DELETED.query().bind(id);
         let found = query.read(&self.store, |row| {
             Ok((

@@ -70,7 +70,7 @@ impl Planned {
     pub fn preview(&self, task: &Task, markets: &Markets, now: Timestamp) -> PreviewedProduct {
         let market = task.operation.find_market(markets).ok().flatten();
         let start = task.operation.starts_at.map_or(now, |start| start.max(now));
-        let present = |product: &Product| {
+        let current_prices = |product: &Product| {
             let variants = product.variants.iter().map(|variant| &variant.fields);
             prices(variants, product.currency(), market, now)
         };
@@ -79,9 +79,12 @@ impl Planned {
                 let currency = write.currency.as_deref();
                 let currency = currency.unwrap_or_else(|| current.currency());
                 let variants = variants_after(current, write);
-                (present(current), prices(variants, currency, market, start))
+                (
+                    current_prices(current),
+                    prices(variants, currency, market, start),
+                )
             }
-            Some(Step::Delete(product)) => (present(product), None),
+            Some(Step::Delete(product)) => (current_prices(product), None),
             Some(Step::Category(_)) | None => (None, None),
         };
         let change = self.change();

@@ -186,7 +186,7 @@ pub(crate) async fn insert(
     }
 }
 
-/// Returns the statement of [`insert`], for a flight.
+/// Returns the statement of [`insert`], for a pipeline.
 pub(crate) fn insert_on_postgres(entries: &[Entry]) -> PgQuery {
     query(RECORD_POSTGRES)
         .bind(column(entries, |entry| entry.record.action.id))

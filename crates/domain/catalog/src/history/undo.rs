@@ -63,15 +63,15 @@ pub(super) fn skip_irreversible(diff: &mut Diff, planned: &mut Planned) {
 }
 
 /// Joins an action's consecutive changes of one field, which are given newest first. If an import has changed a price from 660 to 600 and
-/// then to 10, a present price of 600 is a later decision, and not a step of that import.
+/// then to 10, a current price of 600 is a later decision, and not a step of that import.
 ///
 /// Creations and descriptions stay in their own changes, because they are reverted as a whole.
 pub(super) fn join_repeated_fields(changes: &mut [Recorded]) {
-    let mut former_values: HashMap<(Option<Uuid>, String), &mut Value> = HashMap::new();
+    let mut previous_values: HashMap<(Option<Uuid>, String), &mut Value> = HashMap::new();
     for change in changes {
         let fields = &mut change.diff.fields;
         fields.retain_mut(|older| {
-            match former_values.get_mut(&(older.variant_id, older.field.clone())) {
+            match previous_values.get_mut(&(older.variant_id, older.field.clone())) {
                 Some(before) if **before == older.after => {
                     **before = older.before.take();
                     false
@@ -81,7 +81,7 @@ pub(super) fn join_repeated_fields(changes: &mut [Recorded]) {
         });
         for diff in fields {
             if diff.field != VARIANT && !DESCRIPTIONS.contains(&diff.field.as_str()) {
-                former_values.insert((diff.variant_id, diff.field.clone()), &mut diff.before);
+                previous_values.insert((diff.variant_id, diff.field.clone()), &mut diff.before);
             }
         }
     }
@@ -254,9 +254,11 @@ fn revert_categories(values: &Values, diff: &FieldDiff, later: &Later) -> Option
     let toggled = toggled_categories(diff);
     let is_kept =
         |key: &&str| later.is_category_decided(key) && keys.contains(key) != before.contains(key);
-    let former_main = before.first().filter(|main| after.first() != Some(main));
+    let previous_main = before.first().filter(|main| after.first() != Some(main));
     let has_new_main = ![before.first(), after.first()].contains(&keys.first());
-    if toggled.is_empty() || toggled.iter().any(is_kept) || (former_main.is_some() && has_new_main)
+    if toggled.is_empty()
+        || toggled.iter().any(is_kept)
+        || (previous_main.is_some() && has_new_main)
     {
         return None;
     }
@@ -266,7 +268,7 @@ fn revert_categories(values: &Values, diff: &FieldDiff, later: &Later) -> Option
             keys.insert(at.min(keys.len()), key);
         }
     }
-    if let Some(main) = former_main {
+    if let Some(main) = previous_main {
         keys.sort_by_key(|key| key != main);
     }
     Some(json!(keys))

@@ -22,7 +22,7 @@ const LOCK: &str = "SELECT 1 FROM stanchion_catalog.markets WHERE key = $1
 /// This reads all variants. An index would slow down every change of a price, for a query that runs about once a day.
 const HIGHEST_PRICE: &str =
     "SELECT sku, regular_price FROM stanchion_catalog.variants ORDER BY regular_price DESC LIMIT 1";
-const KEEP_FORMER: &str = include_str!("keep_former.sql");
+const KEEP_PREVIOUS: &str = include_str!("keep_previous.sql");
 const SAVE: &str = include_str!("save.sql");
 
 /// A change of a market.
@@ -203,7 +203,7 @@ fn check_rate_change(stored: &MarketFields, new: &MarketFields) -> Result<(), Ca
 }
 
 async fn save(tx: &mut Tx, key: &str, fields: MarketFields) -> Result<Market, StoreError> {
-    Query::new("market_keep_former", KEEP_FORMER)
+    Query::new("market_keep_former", KEEP_PREVIOUS)
         .bind(key.to_owned())
         .run_in(tx, |_| Ok(()))
         .await?;

@@ -1,4 +1,4 @@
--- A new version starts at the moment at which `keep_former.sql` has ended the one before.
+-- A new version starts at the moment at which `keep_previous.sql` has ended the one before.
 INSERT INTO stanchion_catalog.markets AS m
     (key, currency, status, rate, rounding_step, rounding_ending, follows_sales, version, updated_at)
 VALUES ($1, $2, $3, $4, $5, $6, $7, 1, now())

@@ -12,7 +12,7 @@ pub struct InboxOrigin {
     pub sorted_position: Option<i64>,
     /// Whether the product had the image before any file had its bytes. No file replaces it then.
     pub is_upload: bool,
-    /// The former places of those files that have lost their own image by being overwritten with the bytes of this one. That is the first
+    /// The previous places of those files that have lost their own image by being overwritten with the bytes of this one. That is the first
     /// half of a swap of two files, or of a renumbering.
     pub displaced: BTreeMap<String, InboxPlace>,
 }

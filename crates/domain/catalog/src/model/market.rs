@@ -30,13 +30,13 @@ pub struct Market {
     /// Time of the change to this version.
     pub updated_at: Timestamp,
     /// The versions before this one, oldest first. Only past prices need them, so they are empty unless the market comes from
-    /// [`Catalog::with_former_values`](crate::Catalog::with_former_values).
-    pub former: Vec<FormerMarket>,
+    /// [`Catalog::with_previous_values`](crate::Catalog::with_previous_values).
+    pub previous: Vec<PreviousMarket>,
 }
 
 /// A version of a market that has been replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FormerMarket {
+pub struct PreviousMarket {
     /// Its fields.
     pub fields: MarketFields,
     /// Time of the change to this version.
@@ -49,9 +49,11 @@ impl Market {
         if self.updated_at < time {
             return Some((self.updated_at, &self.fields));
         }
-        let started = self.former.partition_point(|former| former.since < time);
-        let former = self.former[..started].last()?;
-        Some((former.since, &former.fields))
+        let started = self
+            .previous
+            .partition_point(|previous| previous.since < time);
+        let previous = self.previous[..started].last()?;
+        Some((previous.since, &previous.fields))
     }
 }
 

@@ -17,14 +17,14 @@ use crate::row::read_sale;
 use crate::sql::statement;
 use crate::{Catalog, CatalogError, LAST_TIME, Market, Money, Sale};
 
-static PRESENT: Statement = statement(
+static CURRENT: Statement = statement(
     "variant_prices",
     "SELECT regular_price, sale_price, sale_starts_at, sale_ends_at, currency, created_at, updated_at, now() AS read_at
     FROM stanchion_catalog.variants WHERE id = $1",
 );
-pub(crate) static FORMER: Statement =
-    statement("variant_former_prices", include_str!("former.sql"));
-/// Number of former periods that a page reads. Each has at most three changes.
+pub(crate) static PREVIOUS: Statement =
+    statement("variant_former_prices", include_str!("previous.sql"));
+/// Number of previous periods that a page reads. Each has at most three changes.
 const PERIODS: u16 = 100;
 /// Number of changes on a page of a market's prices.
 const MARKET_CHANGES: usize = 300;
@@ -58,8 +58,8 @@ pub(super) struct Period {
     pub(super) until: Timestamp,
 }
 
-/// A variant's present prices.
-struct Present {
+/// A variant's current prices.
+struct Current {
     period: Period,
     currency: String,
     created_at: Timestamp,
@@ -76,27 +76,27 @@ impl Catalog {
         id: Uuid,
         cursor: Option<&str>,
     ) -> Result<PriceHistory, CatalogError> {
-        let present = self.present_prices(id).await?;
+        let current = self.current_prices(id).await?;
         let (mut periods, until) = match self.read_cursor::<Timestamp>(id.as_bytes(), cursor)? {
             Some(until) => (Vec::new(), until),
             // An edit may have followed since the variant was read.
-            None => (vec![present.period], present.updated_at),
+            None => (vec![current.period], current.updated_at),
         };
-        let former = FORMER
+        let previous = PREVIOUS
             .query()
             .bind(id)
             .bind_duration(until.since(Timestamp::default()))
             .bind(i64::from(PERIODS));
-        let mut former = former.read(&self.store, Period::read).await?;
+        let mut previous = previous.read(&self.store, Period::read).await?;
         // A restored variant starts again, because its last price before the deletion has no row.
-        former.retain(|period| period.until >= present.created_at);
-        let next = former.get(usize::from(PERIODS) - 1);
+        previous.retain(|period| period.until >= current.created_at);
+        let next = previous.get(usize::from(PERIODS) - 1);
         let next_cursor = next.map(|period| self.cursors.write(id.as_bytes(), &period.until));
-        periods.extend(former);
-        let created_at = next_cursor.is_none().then_some(present.created_at);
+        periods.extend(previous);
+        let created_at = next_cursor.is_none().then_some(current.created_at);
         let change = |(changed_at, amount)| PriceChange {
             changed_at,
-            price: Money::new(amount, &present.currency),
+            price: Money::new(amount, &current.currency),
         };
         Ok(PriceHistory {
             items: changes(&periods, created_at)
@@ -121,15 +121,15 @@ impl Catalog {
         {
             self.check_readable(&product)?;
         }
-        let present = self.present_prices(id).await?;
+        let current = self.current_prices(id).await?;
         let fingerprint = fingerprint(&(id, &market.key));
         let until = self.read_cursor::<Timestamp>(&fingerprint, cursor)?;
         let mut variant = found.variant;
-        variant.reprice(present.period.until.saturating_sub(TICK));
-        let market = self.with_former_values(market).await?;
-        let timeline = self.whole_timeline(&variant, present.created_at).await?;
+        variant.reprice(current.period.until.saturating_sub(TICK));
+        let market = self.with_previous_values(market).await?;
+        let timeline = self.whole_timeline(&variant, current.created_at).await?;
         let items: Vec<PriceChange> = timeline
-            .changes(&market, &present.currency, until.unwrap_or(LAST_TIME))
+            .changes(&market, &current.currency, until.unwrap_or(LAST_TIME))
             .take(MARKET_CHANGES)
             .map(|(changed_at, amount)| PriceChange {
                 changed_at,
@@ -142,17 +142,17 @@ impl Catalog {
         Ok(PriceHistory { items, next_cursor })
     }
 
-    async fn present_prices(&self, id: Uuid) -> Result<Present, CatalogError> {
-        let mut rows = PRESENT
+    async fn current_prices(&self, id: Uuid) -> Result<Current, CatalogError> {
+        let mut rows = CURRENT
             .query()
             .bind(id)
-            .read(&self.store, Present::read)
+            .read(&self.store, Current::read)
             .await?;
         rows.pop().ok_or(CatalogError::NotFound)
     }
 }
 
-impl Present {
+impl Current {
     fn read(row: &Row<'_>) -> Result<Self, StoreError> {
         Ok(Self {
             period: Period {

@@ -1,6 +1,6 @@
 //! The lowest price of the 30 days before a sale began, which the EU calls the prior price (Directive 98/6/EC, Article 6a).
 //!
-//! It is derived on each read from the former prices and the times of publication. Triggers write both, so the result is right even if an
+//! It is derived on each read from the previous prices and the times of publication. Triggers write both, so the result is right even if an
 //! older release has made the change.
 //!
 //! The 30 days end when the sale begins, and not now. So the result changes only together with the product's version, and caches and the
@@ -24,10 +24,10 @@ use crate::sql::{json, statement};
 use crate::{Catalog, LAST_TIME, Market, Money, PriceTimeline, Product, Variant};
 
 pub(super) const WINDOW: Duration = Duration::from_hours(30 * 24);
-/// Number of former prices at which a read gives up. A build without optimizations needs seconds to read that many.
+/// Number of previous prices at which a read gives up. A build without optimizations needs seconds to read that many.
 pub(super) const MAX_PERIODS: u16 = if cfg!(test) { 100 } else { 50_000 };
-/// The same for a flight, in which other products would have to wait for them.
-const MAX_FLIGHT_PERIODS: u16 = MAX_PERIODS / 10;
+/// The same for a pipeline, in which other products would have to wait for them.
+const MAX_PIPELINE_PERIODS: u16 = MAX_PERIODS / 10;
 
 pub(crate) static PERIODS: Statement = statement("variant_prior_prices", include_str!("prior.sql"));
 
@@ -60,9 +60,9 @@ pub struct PartialPriorPrice {
 }
 
 /// The rows of [`PERIODS`] by variant.
-pub(crate) struct FormerPrices(HashMap<Uuid, Vec<Found>>);
+pub(crate) struct PreviousPrices(HashMap<Uuid, Vec<Found>>);
 
-/// A variant with one of its former periods.
+/// A variant with one of its previous periods.
 struct Found {
     id: Uuid,
     version: i64,
@@ -76,8 +76,8 @@ struct Found {
 /// The times at which a product was active, or a variant enabled. A pause of less than a week does not interrupt them.
 struct Publication {
     /// The time before the last pause; empty if none is known.
-    former: Range<Timestamp>,
-    present: Range<Timestamp>,
+    previous: Range<Timestamp>,
+    current: Range<Timestamp>,
 }
 
 /// The lowest amount of a time.
@@ -164,12 +164,12 @@ impl PriorPrices {
 
 impl Catalog {
     /// Reads the prior prices of those variants that are on sale, and needs no query if there are none. A variant is missing from the
-    /// result if it is not public, or if it has been edited since the caller read it. All are missing if they have 50,000 former prices.
+    /// result if it is not public, or if it has been edited since the caller read it. All are missing if they have 50,000 previous prices.
     pub async fn prior_prices(&self, variants: Vec<&Variant>) -> Result<PriorPrices, StoreError> {
         let prices = self.try_prior_prices(variants).await?;
         if prices.is_none() {
             tracing::warn!(
-                "`lowest_prior_price` is left out, because these variants have too many former prices"
+                "`lowest_prior_price` is left out, because these variants have too many previous prices"
             );
         }
         Ok(prices.unwrap_or_default())
@@ -195,7 +195,7 @@ impl Catalog {
         Ok(prices)
     }
 
-    /// Returns `None` if the variants have too many former prices.
+    /// Returns `None` if the variants have too many previous prices.
     async fn try_prior_prices(
         &self,
         mut variants: Vec<&Variant>,
@@ -214,32 +214,32 @@ impl Catalog {
         if rows.len() == usize::from(MAX_PERIODS) {
             return Ok(None);
         }
-        let former = FormerPrices::new(rows);
-        if let Some(prices) = former.prior_prices(variants.iter().copied()) {
+        let previous = PreviousPrices::new(rows);
+        if let Some(prices) = previous.prior_prices(variants.iter().copied()) {
             return Ok(Some(prices));
         }
-        let timelines = self.timelines(former.public_variants(&variants)).await?;
+        let timelines = self.timelines(previous.public_variants(&variants)).await?;
         Ok(timelines.map(|timelines| PriorPrices {
             timelines,
-            ..former.in_shop(&variants)
+            ..previous.in_shop(&variants)
         }))
     }
 }
 
-impl FormerPrices {
-    /// Returns the statement for a flight that also reads the variants. `keys` is a JSON array of the `kind` `products` or `skus`.
+impl PreviousPrices {
+    /// Returns the statement for a pipeline that also reads the variants. `keys` is a JSON array of the `kind` `products` or `skus`.
     pub(crate) fn query(kind: &'static str, keys: String) -> PgQuery {
         PERIODS
             .query_with(&[kind])
             .bind(keys)
             .bind_duration(WINDOW)
-            .bind(i64::from(MAX_FLIGHT_PERIODS))
+            .bind(i64::from(MAX_PIPELINE_PERIODS))
             .into_postgres()
     }
 
-    /// Converts the rows of [`FormerPrices::query`]; `None` if it has reached its limit.
+    /// Converts the rows of [`PreviousPrices::query`]; `None` if it has reached its limit.
     pub(crate) fn from_rows(rows: &[PgRow]) -> Result<Option<Self>, StoreError> {
-        if rows.len() == usize::from(MAX_FLIGHT_PERIODS) {
+        if rows.len() == usize::from(MAX_PIPELINE_PERIODS) {
             return Ok(None);
         }
         let rows = rows.iter().map(|row| Found::read(&Row::Postgres(row)));
@@ -275,7 +275,7 @@ impl FormerPrices {
         let timelines = self
             .public_variants(&on_sale)
             .into_iter()
-            .map(|public| (public.variant.id, public.present_timeline()))
+            .map(|public| (public.variant.id, public.current_timeline()))
             .collect();
         Some(PriorPrices {
             timelines,
@@ -321,12 +321,12 @@ impl Found {
             version: row.get("version")?,
             created_at: row.time("created_at")?,
             own: Publication {
-                former: time("former_published_at")?..time("former_hidden_at")?,
-                present: time("published_at")?..LAST_TIME,
+                previous: time("former_published_at")?..time("former_hidden_at")?,
+                current: time("published_at")?..LAST_TIME,
             },
             product: Publication {
-                former: time("product_former_published_at")?..time("product_former_hidden_at")?,
-                present: time("product_published_at")?..LAST_TIME,
+                previous: time("product_former_published_at")?..time("product_former_hidden_at")?,
+                current: time("product_published_at")?..LAST_TIME,
             },
             shop_has_markets: row.get("shop_has_markets")?,
             period: has_period.then(|| Period::read(row)).transpose()?,
@@ -335,7 +335,7 @@ impl Found {
 
     /// Returns the time since which the variant has been public without a pause.
     fn public_since(&self) -> Timestamp {
-        let published_at = self.own.present.start.max(self.product.present.start);
+        let published_at = self.own.current.start.max(self.product.current.start);
         self.created_at.max(published_at)
     }
 
@@ -343,8 +343,8 @@ impl Found {
     fn public_times(&self) -> Vec<Range<Timestamp>> {
         let lifetime = self.created_at..LAST_TIME;
         let mut times = Vec::new();
-        for enabled in [&self.own.present, &self.own.former] {
-            for active in [&self.product.present, &self.product.former] {
+        for enabled in [&self.own.current, &self.own.previous] {
+            for active in [&self.product.current, &self.product.previous] {
                 times.push(overlap(&lifetime, &overlap(enabled, active)));
             }
         }

@@ -74,15 +74,15 @@ enum StoredSale {
 }
 
 impl PriceTimeline {
-    /// Finds the lowest price that shoppers in a market could pay in the 30 days before its present sale began. The market needs its
-    /// [former values](Market::former).
+    /// Finds the lowest price that shoppers in a market could pay in the 30 days before its current sale began. The market needs its
+    /// [previous values](Market::previous).
     ///
     /// Returns `None` if the market is not public, if the variant is not on sale there, or if it was not offered before that sale.
     pub fn prior_price(&self, market: &Market, shop_currency: &str) -> Option<PriorPrice> {
         let mut spans = self.offered_spans(market, shop_currency).peekable();
-        let present = spans.next().filter(|span| span.time.end == LAST_TIME)?;
-        let sale = present.sale?;
-        let mut began = present.time.start;
+        let current = spans.next().filter(|span| span.time.end == LAST_TIME)?;
+        let sale = current.sale?;
+        let mut began = current.time.start;
         while let Some(span) =
             spans.next_if(|span| span.sale == Some(sale) && began.since(span.time.end) < LONG_PAUSE)
         {
@@ -229,13 +229,13 @@ impl Steps {
         self.0[..started].last().copied()
     }
 
-    /// Returns the earliest time at which the present sale can have begun in any market. It looks past a short time with another sale
+    /// Returns the earliest time at which the current sale can have begun in any market. It looks past a short time with another sale
     /// price, because that may have been a pause there.
     fn sale_since(&self) -> Option<Timestamp> {
-        let (present, former) = self.0.split_last()?;
-        let price = present.sale_price?;
-        let mut began = present.since;
-        for step in former.iter().rev() {
+        let (current, previous) = self.0.split_last()?;
+        let price = current.sale_price?;
+        let mut began = current.since;
+        for step in previous.iter().rev() {
             if step.sale_price == Some(price) {
                 began = step.since;
             } else if began.since(step.since) >= LONG_PAUSE {

@@ -227,18 +227,18 @@ impl Entry {
             Ok(texts) => texts,
             Err(rejection) => return rejection,
         };
-        let present = Version::of_text(originals, &stored.texts, self.field);
+        let latest = Version::of_text(originals, &stored.texts, self.field);
         // The reply keeps the original that the translator has seen, so that a second save cannot confirm a newer one.
         let version = Version {
             original: self.seen.original.clone(),
             ..Version::of_text(originals, &texts, self.field)
         };
         if texts == stored.texts {
-            let is_outdated = stored.originals.get(&self.field) != Some(&present.original);
-            if !is_outdated || self.seen.original != present.original {
+            let is_outdated = stored.originals.get(&self.field) != Some(&latest.original);
+            if !is_outdated || self.seen.original != latest.original {
                 return Outcome::Unchanged(version.encode());
             }
-        } else if self.seen.current != present.current {
+        } else if self.seen.current != latest.current {
             return Outcome::changed();
         }
         stored.texts = texts;
@@ -262,11 +262,11 @@ impl Entry {
                 json!({"label": self.text}),
             ),
         };
-        let present = Version::of_label(current);
+        let latest = Version::of_label(current);
         if self.repeats(current) {
-            return Outcome::Unchanged(present.encode());
+            return Outcome::Unchanged(latest.encode());
         }
-        if self.seen.current != present.current {
+        if self.seen.current != latest.current {
             return Outcome::changed();
         }
         let mut single = Map::new();

@@ -89,7 +89,7 @@ impl Claims {
         }
     }
 
-    /// A former slug of another product is not free, because links to that product would break without anyone asking for it.
+    /// A previous slug of another product is not free, because links to that product would break without anyone asking for it.
     fn take_first_free(&mut self, new: &mut Accepted<'_>, slugs: impl IntoIterator<Item = String>) {
         let id = new.write.id;
         let is_free = |slug: &String| self.0.resolve(slug).is_none_or(|owner| owner == id);

@@ -1,4 +1,4 @@
-//! Writes on PostgreSQL. One flight locks and reads, and a second one writes, however many products there are.
+//! Writes on PostgreSQL. One pipeline locks and reads, and a second one writes, however many products there are.
 //!
 //! Only the shop's first product, a new category, and a name whose slug is in use need further round trips.
 
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{append_postgres, note_postgres};
-use stanchion_store::postgres::{Flight, PgQuery, query};
+use stanchion_store::postgres::{PgQuery, Pipeline, query};
 use stanchion_store::query::Row;
 use stanchion_store::{Statement, Store, StoreError, Transaction as _, Tx};
 
@@ -41,9 +41,9 @@ pub(super) async fn write(
     writes: &[Write],
 ) -> Result<Vec<Option<Saved>>, CatalogError> {
     if let Some(tx) = tx {
-        let (saved, flight) = plan(tx, writes, IfLocked::Wait).await?;
+        let (saved, pipeline) = plan(tx, writes, IfLocked::Wait).await?;
         // The stock often comes next, and would take the errors of deferred statements for its own.
-        tx.postgres()?.send(flight).await?;
+        tx.postgres()?.send(pipeline).await?;
         return Ok(saved);
     }
     let mut attempt = 1;
@@ -75,8 +75,8 @@ pub(super) async fn write_deferred(
     writes: &[Write],
     if_locked: IfLocked,
 ) -> Result<Vec<Option<Saved>>, CatalogError> {
-    let (saved, flight) = plan(tx, writes, if_locked).await?;
-    tx.postgres()?.defer(flight).await?;
+    let (saved, pipeline) = plan(tx, writes, if_locked).await?;
+    tx.postgres()?.defer(pipeline).await?;
     Ok(saved)
 }
 
@@ -87,7 +87,7 @@ pub(super) enum IfLocked {
     Skip,
 }
 
-/// The result of the first flight.
+/// The result of the first pipeline.
 #[derive(Default)]
 struct Locked {
     now: Timestamp,
@@ -98,12 +98,12 @@ struct Locked {
     owners: Vec<Owner>,
 }
 
-/// Locks the products and checks the writes. Returns their results, and the flight that stores them.
+/// Locks the products and checks the writes. Returns their results, and the pipeline that stores them.
 async fn plan(
     tx: &mut Tx,
     writes: &[Write],
     if_locked: IfLocked,
-) -> Result<(Vec<Option<Saved>>, Flight), CatalogError> {
+) -> Result<(Vec<Option<Saved>>, Pipeline), CatalogError> {
     let keys = category_keys(writes);
     let mut locked = lock(tx, writes, &keys, if_locked).await?;
     if let (None, Some(first)) = (&locked.currency, first_currency(writes)) {
@@ -115,7 +115,7 @@ async fn plan(
     let currency = locked.currency.as_deref();
     let mut batch = accept(writes, &locked.products, currency, locked.now)?;
     if batch.is_empty() {
-        return Ok((results(writes.len(), batch), Flight::new()));
+        return Ok((results(writes.len(), batch), Pipeline::new()));
     }
     if usize::try_from(locked.known_categories) != Ok(keys.len()) {
         // A skipped write must not leave its categories behind.
@@ -128,25 +128,25 @@ async fn plan(
         let found = find_owners(lookup).fetch_all(tx.postgres()?).await?;
         claims.take_alternatives(&mut batch, found);
     }
-    let flight = statements(&batch, locked.now);
-    Ok((results(writes.len(), batch), flight))
+    let pipeline = statements(&batch, locked.now);
+    Ok((results(writes.len(), batch), pipeline))
 }
 
-/// Sends the first flight. It writes nothing, so `BEGIN` can travel with it.
+/// Sends the first pipeline. It writes nothing, so `BEGIN` can travel with it.
 async fn lock(
     tx: &mut Tx,
     writes: &[Write],
     categories: &[&str],
     if_locked: IfLocked,
 ) -> Result<Locked, StoreError> {
-    let mut flight = Flight::new();
+    let mut pipeline = Pipeline::new();
     if writes.len() > 1 || if_locked == IfLocked::Skip {
-        flight.add(Tx::short_lock_timeout());
+        pipeline.add(Tx::short_lock_timeout());
     }
-    let rows = flight.add(lock_rows(writes, categories, if_locked));
+    let rows = pipeline.add(lock_rows(writes, categories, if_locked));
     // As a statement of its own, the lookup sees the slug that the previous holder of the lock has taken.
-    let owners = Claims::first_lookup(writes).map(|lookup| flight.add(find_owners(lookup)));
-    let mut responses = tx.postgres()?.send(flight).await?;
+    let owners = Claims::first_lookup(writes).map(|lookup| pipeline.add(find_owners(lookup)));
+    let mut responses = tx.postgres()?.send(pipeline).await?;
 
     let mut locked = Locked::default();
     for row in responses.all(rows)? {
@@ -203,36 +203,36 @@ fn changed_variants(writes: &[Write]) -> (Vec<Uuid>, Vec<Uuid>) {
 }
 
 /// Returns the statements that write a batch, its history and its entries of the change feed.
-fn statements(batch: &[Accepted<'_>], now: Timestamp) -> Flight {
+fn statements(batch: &[Accepted<'_>], now: Timestamp) -> Pipeline {
     let rewritten: Vec<_> = batch.iter().filter(|new| new.rewrites_product()).collect();
     let replaced = rewritten.iter().filter(|new| !new.write.is_new());
     let replaced: Vec<Uuid> = replaced.map(|new| new.write.id).collect();
     let removed = batch.iter().flat_map(|new| &new.write.removed);
     let removed: Vec<Uuid> = removed.map(|variant| variant.id).collect();
-    let mut flight = Flight::new();
+    let mut pipeline = Pipeline::new();
     if !replaced.is_empty() {
         let leave = query(LEAVE_CATEGORIES.postgres(&[]).sql).bind(json(&replaced));
-        flight.add(leave.named("product_leave_categories"));
+        pipeline.add(leave.named("product_leave_categories"));
     }
     if !rewritten.is_empty() {
-        flight.add(write_products(&rewritten).map_err(lost_race));
+        pipeline.add(write_products(&rewritten).map_err(lost_race));
     }
     if !removed.is_empty() {
         let remove = query(REMOVE_VARIANTS.postgres(&[]).sql).bind(json(&removed));
-        flight.add(remove.named("variant_delete"));
+        pipeline.add(remove.named("variant_delete"));
     }
     if batch.iter().any(|new| !new.write.variants.is_empty()) {
-        flight.add(write_variants(batch, now).map_err(lost_race));
+        pipeline.add(write_variants(batch, now).map_err(lost_race));
     }
     let entries: Vec<_> = batch.iter().filter_map(Accepted::to_entry).collect();
     if !entries.is_empty() {
-        flight.add(record::insert_on_postgres(&entries));
+        pipeline.add(record::insert_on_postgres(&entries));
     }
     for note in note_postgres(&changed_offers(batch)) {
-        flight.add(note);
+        pipeline.add(note);
     }
-    flight.add(append_postgres(&feed_entries(batch)));
-    flight
+    pipeline.add(append_postgres(&feed_entries(batch)));
+    pipeline
 }
 
 fn write_products(batch: &[&Accepted<'_>]) -> PgQuery {

@@ -96,7 +96,7 @@ impl Mitigations {
         confirmation.unconfirmed.is_empty()
     }
 
-    /// Stores the entries of this server and reads all present ones. Entries are also read if the database rejects writes.
+    /// Stores the entries of this server and reads all current ones. Entries are also read if the database rejects writes.
     pub(super) async fn exchange(&self) -> Result<(), StoreError> {
         let stored = self.store_entries().await;
         let current = backend::current(&self.0.store).await?;

@@ -61,7 +61,7 @@ pub struct Origin {
     pub reason: Option<String>,
 }
 
-/// Entry of the audit trail. The newest entry for a mitigation or a switch is its present state.
+/// Entry of the audit trail. The newest entry for a mitigation or a switch is its current state.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct Entry {
     /// Id. Newer entries have greater ids.

@@ -59,7 +59,7 @@ struct Job<'a> {
     failures: u32,
     /// The products that a dry run would have created in this batch.
     foreseen: Stored,
-    /// The plans that the present attempt has finished.
+    /// The plans that the current attempt has finished.
     finished: Vec<Planned>,
     outcome: Outcome,
 }

@@ -316,7 +316,7 @@ impl Draft for ProductLine {
     }
 }
 
-/// Rejects a new variant without options beside a stored one that the line does not list. It is probably that one under a former SKU.
+/// Rejects a new variant without options beside a stored one that the line does not list. It is probably that one under a previous SKU.
 fn check_distinct(input: &ProductInput) -> Result<(), FieldError> {
     let variants = input.variants.iter();
     let mut plain = variants.filter(|variant| variant.fields.options.is_empty());

@@ -5,7 +5,7 @@
 //! trusting the SKU would overwrite the cotton shirt and hand its stock to another product.
 //!
 //! So the product is found first, by its handle in Shopify and by its ID or its SKUs in WooCommerce, and rows are then paired only with
-//! that product's variants. A SKU stays with its present owner. A row that could be several variants is rejected, because a wrong guess
+//! that product's variants. A SKU stays with its current owner. A row that could be several variants is rejected, because a wrong guess
 //! would go unnoticed.
 
 use std::collections::HashSet;
@@ -384,8 +384,8 @@ impl<'a> Skus<'a> {
                 if let Some(own) = matched.row.claimed_sku()
                     && self.take(own)
                 {
-                    let former = std::mem::replace(&mut matched.sku, own.clone());
-                    has_freed |= self.taken.remove(&former);
+                    let previous = std::mem::replace(&mut matched.sku, own.clone());
+                    has_freed |= self.taken.remove(&previous);
                 }
             }
         }

@@ -318,9 +318,9 @@ impl<'a> Planner<'a> {
                 .filter(|at| fit(at) != (false, false))
                 .max_by_key(fit);
             let Some(at) = renamed else { continue };
-            let former = std::mem::replace(&mut options[at].name, slot.name.clone());
+            let previous = std::mem::replace(&mut options[at].name, slot.name.clone());
             for VariantInput { fields, .. } in &mut self.input.variants {
-                if let Some(value) = fields.options.remove(&former) {
+                if let Some(value) = fields.options.remove(&previous) {
                     fields.options.insert(slot.name.clone(), value);
                 }
             }

@@ -36,7 +36,7 @@ pub(super) struct Mapper {
     pub now: Timestamp,
     /// Hashes of the slugs so far.
     pub used_slugs: HashSet<u64>,
-    /// Whether the present product has an image whose URL is invalid.
+    /// Whether the current product has an image whose URL is invalid.
     pub has_invalid_image: bool,
 }
 

@@ -118,7 +118,7 @@ struct Source<R> {
 }
 
 impl<R> Source<R> {
-    /// Describes the bound that the present row exceeds.
+    /// Describes the bound that the current row exceeds.
     fn excess(&self) -> Option<&'static str> {
         let is_wide = self.row_delimiters > MAX_DELIMITERS;
         (self.row_bytes > MAX_ROW_BYTES)

@@ -331,7 +331,7 @@ pub struct Point {
 /// Value of a point.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Value {
-    /// Present value.
+    /// Current value.
     Gauge(f64),
     /// Cumulative counter. The series contains its increase per second.
     Counter(f64),

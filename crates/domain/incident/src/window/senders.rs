@@ -26,7 +26,7 @@ struct Sender {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Senders {
-    /// Present time; `None` for recorded telemetry, which is complete.
+    /// Current time; `None` for recorded telemetry, which is complete.
     now: Option<Micros>,
     /// Processes by service and instance.
     by_name: BTreeMap<(Name, Option<Name>), Sender>,

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::Timestamp;
-use stanchion_store::postgres::{Connection, Flight, query, query_scalar};
+use stanchion_store::postgres::{Connection, Pipeline, query, query_scalar};
 use stanchion_store::{Listener, Postgres, Store, StoreError, Transaction};
 
 use super::ending::needs_hint;
@@ -568,7 +568,7 @@ impl JobStore for PostgresJobs {
                 .bind(i64::from(MAX_SCHEDULES))
                 .bind(i64::from(MAX_SCHEDULES_PER_PRODUCER))
                 .bind(replaces);
-            let mut writes = Flight::new();
+            let mut writes = Pipeline::new();
             let fired = writes.add(put);
             let fired = tx.commit_with(writes).await?.optional(fired)?;
             Ok(fired.map(Timestamp::from_datetime))

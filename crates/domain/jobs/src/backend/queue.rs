@@ -45,7 +45,7 @@ pub struct Quota {
 pub struct Batch {
     /// The claimed jobs.
     pub jobs: Vec<Claimed>,
-    /// The claim's queues whose rates allow no further job at present.
+    /// The claim's queues whose rates allow no further job now.
     pub throttled: Vec<Throttled>,
     /// Whether the worker could get no job, because it holds suspects or is reserved for one. Other workers may still find some.
     pub is_worker_full: bool,

@@ -1,7 +1,7 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use stanchion_store::postgres::Flight;
+use stanchion_store::postgres::Pipeline;
 use stanchion_store::{Backend, Transaction as _};
 
 use super::{LONG, Subject, ids, priority, queue, retry};
@@ -166,7 +166,7 @@ pub(super) async fn a_job_of_a_slow_transaction_is_claimed(subject: Subject) {
     enqueued.expect("enqueued");
     // The insert would otherwise travel with the commit, and not be late.
     let postgres = tx.postgres().expect("PostgreSQL");
-    postgres.send(Flight::new()).await.expect("inserted");
+    postgres.send(Pipeline::new()).await.expect("inserted");
     let later = subject.enqueue_one("later").await;
     // Both servers claim past the position of the slow job.
     assert_eq!(subject.claim_one().await.fence.job, later);

@@ -251,7 +251,7 @@ pub struct JobRow {
     pub worker: Option<String>,
     /// Time of the enqueue.
     pub created_at: Timestamp,
-    /// Earliest start of the next attempt. When a job gets a place of its concurrency key, this becomes the present.
+    /// Earliest start of the next attempt. When a job gets a place of its concurrency key, this becomes the current time.
     pub run_at: Timestamp,
     /// Start of the last attempt; `None` if it has not started.
     pub started_at: Option<Timestamp>,

@@ -15,7 +15,7 @@ pub struct WorkerConfig {
     pub name: Name,
     /// Queues to claim from, in even turns.
     pub queues: Vec<QueueName>,
-    /// Queues that are skipped at present.
+    /// Queues that are skipped now.
     pub paused: PausedQueues,
     /// Maximum number of running jobs, at least 1.
     pub concurrency: usize,

@@ -104,7 +104,7 @@ impl Redis {
         })
     }
 
-    /// Guarantee during a failover with the present settings; `None` before the first contact.
+    /// Guarantee during a failover with the current settings; `None` before the first contact.
     #[must_use]
     pub fn failover_status(&self) -> Option<FailoverStatus> {
         self.seen.get()

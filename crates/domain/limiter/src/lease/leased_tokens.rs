@@ -2,7 +2,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::MAX_CHUNK;
 
-/// Tokens of the lease that a server spends at present. Threads share them: a check costs one atomic exchange and one look at
+/// Tokens of the lease that a server spends now. Threads share them: a check costs one atomic exchange and one look at
 /// the clock. Aligned to separate cache lines, so that keys do not slow each other.
 #[derive(Debug, Default)]
 #[repr(align(128))]

@@ -302,7 +302,7 @@ impl DurableBuckets {
         }
     }
 
-    /// Returns a copy of the present content for a key.
+    /// Returns a copy of the current content for a key.
     fn state(&mut self, now_us: u64, bucket: &BucketRef) -> LendingBucket {
         self.follow(now_us, bucket, &bucket.key);
         if let Some(known) = self.token_bucket(&bucket.key) {

@@ -79,7 +79,7 @@ impl Registry {
             .set_override(key, row, self.is_fixed(name))
             .await?;
         self.reload_soon().await;
-        // Otherwise the store would drop the bucket when it is full at the former rate.
+        // Otherwise the store would drop the bucket when it is full at the previous rate.
         if let Some(limit) = limiter.limit(name)
             && let Ok(nothing) = Check::new(&limiter.for_key(&limit, key), key, 0)
         {

@@ -92,7 +92,7 @@ fn any_query() -> impl Strategy<Value = Query> {
     })
 }
 
-/// Returns the product that a separate shop for this market would have, and the former indexes of its variants.
+/// Returns the product that a separate shop for this market would have, and the previous indexes of its variants.
 fn converted(product: &Product, key: &str, rate: i64) -> (Product, Vec<usize>) {
     let mut variants = Vec::new();
     let mut for_sale = Vec::new();

@@ -11,8 +11,8 @@ use crate::{
 /// The statements that both databases share, each with the index that it has to use on PostgreSQL.
 pub(crate) const SHARED: [(&str, &str); 17] = [
     (count_times::READ, "last_counts_pkey"),
-    (former_skus::PRESENT, "former_skus_pkey"),
-    (former_skus::FORMER, "former_skus_by_present"),
+    (former_skus::CURRENT, "former_skus_pkey"),
+    (former_skus::PREVIOUS, "former_skus_by_present"),
     (former_skus::ADD, "former_skus_by_present"),
     (former_skus::REDIRECT, "former_skus_by_present"),
     (former_skus::TAKE_DELETED, "deleted_skus_pkey"),

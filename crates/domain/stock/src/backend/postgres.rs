@@ -1,4 +1,4 @@
-//! The ledger on PostgreSQL. A decision takes two flights, so its rows stay locked for one round trip:
+//! The ledger on PostgreSQL. A decision takes two pipelines, so its rows stay locked for one round trip:
 //!
 //! ```text
 //! BEGIN · lock the rows · lock the reservations · read the idempotency keys
@@ -7,7 +7,7 @@
 //! ```
 
 mod contention;
-pub mod flight;
+pub mod pipeline;
 mod read;
 mod take;
 #[cfg(test)]
@@ -20,7 +20,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::postgres::{
-    Flight, InTransaction, PgQuery, PgTransaction, query, query_as, query_scalar,
+    InTransaction, PgQuery, PgTransaction, Pipeline, query, query_as, query_scalar,
 };
 use stanchion_store::{
     Barrier, Postgres, Reserved, SharedReads, Store, StoreError, Transaction, Tx,
@@ -84,7 +84,7 @@ impl PostgresLedger {
         let (outcomes, plan) = decide(view, batch);
         self.shortcut.learn(&plan);
         let writes = if !plan.is_empty() {
-            write::flight(
+            write::pipeline(
                 &plan,
                 self.views.uncounted.as_deref(),
                 self.notes_changed_skus,
@@ -92,7 +92,7 @@ impl PostgresLedger {
         } else if is_replay {
             Barrier::at_commit().into()
         } else {
-            Flight::new()
+            Pipeline::new()
         };
         Ok(Decision {
             outcomes,
@@ -104,7 +104,10 @@ impl PostgresLedger {
 
     async fn decide_alone(&self, batch: &Batch) -> Result<Vec<Outcome>, StoreError> {
         let mut tx = self.sales.begin_with_reads().await?;
-        let (view, _) = self.views.read(&mut tx, Flight::new(), batch, true).await?;
+        let (view, _) = self
+            .views
+            .read(&mut tx, Pipeline::new(), batch, true)
+            .await?;
         let decision = self.decision(view, batch)?;
         self.commit(tx, decision.writes, decision.wakes_consumers)
             .await?;
@@ -112,7 +115,7 @@ impl PostgresLedger {
     }
 
     async fn apply_alone(&self, plan: &Plan) -> Result<(), StoreError> {
-        let writes = write::flight(
+        let writes = write::pipeline(
             plan,
             self.views.uncounted.as_deref(),
             self.notes_changed_skus,
@@ -129,7 +132,7 @@ impl PostgresLedger {
     async fn commit(
         &self,
         tx: PgTransaction,
-        writes: Flight,
+        writes: Pipeline,
         wakes_consumers: bool,
     ) -> Result<(), StoreError> {
         tx.commit_with(writes).await?;
@@ -179,7 +182,7 @@ impl PostgresLedger {
         tx: &mut dyn InTransaction,
         batch: &Batch,
     ) -> Result<Vec<Outcome>, StoreError> {
-        let mut reads = Flight::new();
+        let mut reads = Pipeline::new();
         let timeout = batch
             .lock_wait
             .map(|_| reads.add(query_scalar::<String>(LOCK_TIMEOUT)));
@@ -201,7 +204,7 @@ impl PostgresLedger {
 /// The outcomes of a batch, and the statements that store them.
 struct Decision {
     outcomes: Vec<Outcome>,
-    writes: Flight,
+    writes: Pipeline,
     /// See [`Plan::wakes_consumers`].
     wakes_consumers: bool,
     /// Whether it depends on data that can change without a new version of a stock row: a SKU's switch, or the time of its last count.
@@ -248,7 +251,7 @@ impl StockStore for PostgresLedger {
         let barrier = self.store.barrier();
         let view = self
             .views
-            .read(&mut connection, Flight::new(), batch, false);
+            .read(&mut connection, Pipeline::new(), batch, false);
         let (view, _) = self.sales.timed("stock_view", view).await?;
         drop(connection);
         if may_replay(batch, &view) {
@@ -298,7 +301,7 @@ impl StockStore for PostgresLedger {
         batch: Batch,
     ) -> Result<Option<Vec<Outcome>>, StoreError> {
         let tx = tx.postgres()?;
-        let mut reads = Flight::new();
+        let mut reads = Pipeline::new();
         let lock = reads.add(lock);
         let (view, responses) = self.views.read(tx, reads, &batch, true).await?;
         if responses.rows_affected(&lock) == 0 {
@@ -318,7 +321,7 @@ impl StockStore for PostgresLedger {
         tx: &mut dyn Transaction,
         skus: &[String],
     ) -> Result<(), StoreError> {
-        let mut locks = Flight::new();
+        let mut locks = Pipeline::new();
         locks.add(require_read_committed());
         // A payment locks its rows before the switches, so the opposite order would deadlock.
         locks.add(read::lock_rows(skus, None));
@@ -354,7 +357,7 @@ impl StockStore for PostgresLedger {
 
     async fn rows(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
         let connection = self.postgres.acquire().await?;
-        Ok(flight::levels(&skus).fetch_all(connection).await?)
+        Ok(pipeline::levels(&skus).fetch_all(connection).await?)
     }
 
     async fn rows_after(&self, sku: &str, limit: u32) -> Result<Vec<StockRow>, StoreError> {

@@ -204,13 +204,13 @@ pub(super) async fn only_one_of_the_changes_that_require_a_version_succeeds(subj
             stock.amend(id, change, None).await
         }))
         .await;
-        let present = subject.reservation(id).await.expect("a reservation");
-        assert_eq!(present.version, 2);
+        let current = subject.reservation(id).await.expect("a reservation");
+        assert_eq!(current.version, 2);
         let (won, lost): (Vec<_>, Vec<_>) = results.into_iter().partition(Result::is_ok);
         let won: Vec<_> = won.into_iter().flatten().collect();
-        assert_eq!(won, [present.clone(), present.clone()]);
+        assert_eq!(won, [current.clone(), current.clone()]);
         let expected = Refusal::ReservationChanged {
-            reservation: present,
+            reservation: current,
         };
         for result in lost {
             assert_eq!(refusal(result), expected);

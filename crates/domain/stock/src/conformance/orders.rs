@@ -125,9 +125,9 @@ pub(super) async fn an_order_follows_its_product_to_a_new_sku(subject: Subject) 
         [subject.counts("A").await, subject.counts("C").await],
         [(50, 0), (2, 1)]
     );
-    let former = subject.stock.former_skus("C").await.expect("a list");
+    let previous = subject.stock.former_skus("C").await.expect("a list");
     assert_eq!(
-        former.iter().map(|name| &name.sku).collect::<Vec<_>>(),
+        previous.iter().map(|name| &name.sku).collect::<Vec<_>>(),
         ["B", "A"]
     );
     assert_eq!(subject.list(of_sku("C")).await, [later, id]);

@@ -56,9 +56,9 @@ impl Decider {
         // An earlier attempt made it. The caller gets its first state, unless that is no longer known.
         if let Some(made) = self.reservations.get(&id) {
             let requested = cart.lines.iter().map(|line| (&line.sku, line.quantity, 0));
-            let present = made.lines.iter();
+            let current = made.lines.iter();
             let is_same =
-                requested.eq(present.map(|line| (&line.sku, line.quantity, line.fulfilled)));
+                requested.eq(current.map(|line| (&line.sku, line.quantity, line.fulfilled)));
             return Ok(Outcome::Reserved(if is_same {
                 held(made.lines.clone(), made.created_at)
             } else {
@@ -95,14 +95,14 @@ impl Decider {
         Ok(None)
     }
 
-    /// The present epoch of a SKU.
+    /// The current epoch of a SKU.
     pub(super) fn epoch(&self, sku: &str) -> i64 {
         self.row(sku).map_or(0, |row| row.epoch)
     }
 
     /// Returns the `wanted` lines with their components, but without allocations.
     ///
-    /// A line that does not grow keeps its record, so that it is never refused. Any other follows the present components and switches as
+    /// A line that does not grow keeps its record, so that it is never refused. Any other follows the current components and switches as
     /// a whole.
     fn expand(&self, old: &[HeldLine], wanted: &Lines) -> Result<Vec<HeldLine>, Refusal> {
         let mut lines = Vec::with_capacity(wanted.iter().len());

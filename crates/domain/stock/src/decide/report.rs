@@ -93,7 +93,7 @@ impl Decider {
         time.is_some() && self.history(sku, location).last.counted_at >= time
     }
 
-    /// Returns the stored history of a shelf for the present command, together with the earlier changes of this batch.
+    /// Returns the stored history of a shelf for the current command, together with the earlier changes of this batch.
     pub(super) fn history(&self, sku: &str, location: &str) -> History {
         let Some(purpose) = self.purpose else {
             return History::default();

@@ -32,14 +32,14 @@ impl Reservation {
             .collect()
     }
 
-    /// Replaces former SKUs with the present ones, if the reservation was confirmed.
-    pub fn follow_renames(&mut self, former: &[FormerSku]) {
-        if self.confirmed_at.is_none() || former.is_empty() {
+    /// Replaces previous SKUs with the current ones, if the reservation was confirmed.
+    pub fn follow_renames(&mut self, previous: &[FormerSku]) {
+        if self.confirmed_at.is_none() || previous.is_empty() {
             return;
         }
-        follow(&mut self.lines, former);
+        follow(&mut self.lines, previous);
         for totals in &mut self.totals {
-            if let Some(name) = find(former, totals.present_sku(), totals.epoch) {
+            if let Some(name) = find(previous, totals.present_sku(), totals.epoch) {
                 totals.renamed_to = Some(name.present_sku.clone());
                 totals.epoch = name.present_epoch;
             }
@@ -49,19 +49,19 @@ impl Reservation {
     }
 }
 
-fn find<'a>(former: &'a [FormerSku], sku: &str, epoch: i64) -> Option<&'a FormerSku> {
-    former
+fn find<'a>(previous: &'a [FormerSku], sku: &str, epoch: i64) -> Option<&'a FormerSku> {
+    previous
         .iter()
         .find(|name| name.epoch == epoch && name.sku == sku)
 }
 
-fn follow(lines: &mut [HeldLine], former: &[FormerSku]) {
+fn follow(lines: &mut [HeldLine], previous: &[FormerSku]) {
     for line in &mut *lines {
-        if let Some(name) = find(former, &line.sku, line.epoch) {
+        if let Some(name) = find(previous, &line.sku, line.epoch) {
             line.sku.clone_from(&name.present_sku);
             line.epoch = name.present_epoch;
         }
-        follow(&mut line.components, former);
+        follow(&mut line.components, previous);
     }
     // A line can take the SKU of a shipped line whose product was deleted. It comes first, so that requests with this SKU mean it.
     lines.sort_by_cached_key(|line| (line.sku.clone(), Reverse(line.epoch)));

@@ -4,7 +4,7 @@
 //! nothing about the mug, nor about the SKU under which the shop has recorded the tents' price.
 //!
 //! So we also store the lines as they were ordered, and derive the totals from the difference. Unlike counters, they stay correct when a
-//! server of release 0.3 changes the order. If that release has confirmed it, its present lines are all that we know.
+//! server of release 0.3 changes the order. If that release has confirmed it, its current lines are all that we know.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -77,7 +77,7 @@ impl Reservation {
     }
 }
 
-/// An ordered line in the database. Its `sku` and `epoch` follow renames like those of the present lines.
+/// An ordered line in the database. Its `sku` and `epoch` follow renames like those of the current lines.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct OrderedLine {
     sku: String,

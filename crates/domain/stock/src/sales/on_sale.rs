@@ -36,7 +36,7 @@ const SAVE: &str = include_str!("save_times.sql");
 struct TimeOnSale {
     /// The seconds of finished periods for each day. A day's key is its first second on sale, which no time zone changes.
     days: BTreeMap<i64, i64>,
-    /// The start of the present period; `None` while the SKU is sold out.
+    /// The start of the current period; `None` while the SKU is sold out.
     since: Option<i64>,
 }
 
@@ -86,7 +86,7 @@ impl TimeOnSale {
 struct Supply {
     unsold: i64,
     backorder_limit: i64,
-    /// The present one, because the ledger does not record it.
+    /// The current one, because the ledger does not record it.
     safety_stock: i64,
     /// The fewest units that a customer buys. The last wheel is of no use if wheels sell only in a kit that needs two.
     smallest_sale: i64,

@@ -206,7 +206,7 @@ impl Stock {
         Ok(outcomes.into_iter().map(super::row).collect())
     }
 
-    /// Gives the present defaults to those of the SKUs that follow them. Returns `false` if it has left out locked rows.
+    /// Gives the current defaults to those of the SKUs that follow them. Returns `false` if it has left out locked rows.
     pub(crate) async fn copy_default_threshold(
         &self,
         mut skus: Vec<String>,

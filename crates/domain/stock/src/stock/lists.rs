@@ -152,7 +152,7 @@ impl Stock {
         Ok(Page::of(rows, limit, false))
     }
 
-    /// Lists up to 100 former SKUs of the product that has this SKU now, the latest first. Its history continues in their movements.
+    /// Lists up to 100 previous SKUs of the product that has this SKU now, the latest first. Its history continues in their movements.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -167,7 +167,7 @@ impl Stock {
     /// * Held ones, unless filtered by a counted SKU, are ordered by their expiry, the latest first. One that gets a new lifetime between
     ///   two pages can be missing or repeated.
     ///
-    /// Other lists with a counted SKU are found in its ledger, including that of its former SKUs, so they lack reservations that have never
+    /// Other lists with a counted SKU are found in its ledger, including that of its previous SKUs, so they lack reservations that have never
     /// held its units. A reservation whose line was removed and added again can be on two of their pages.
     ///
     /// # Errors
@@ -180,11 +180,11 @@ impl Stock {
     ) -> Result<Page<Reservation, ReservationCursor>, StockError> {
         check_reference(filter.reference.as_deref())?;
         check_reference(filter.search.as_deref())?;
-        let former = match &filter.sku {
+        let previous = match &filter.sku {
             Some(sku) => self.former_skus(sku).await?,
             None => Vec::new(),
         };
-        let sources = self.sources(filter, &former, cursor).await?;
+        let sources = self.sources(filter, &previous, cursor).await?;
         let start = cursor.map_or(0, |cursor| cursor.source);
         let mut after = cursor.and_then(|cursor| cursor.after);
         let mut rows = Vec::new();
@@ -208,7 +208,7 @@ impl Stock {
                 .candidates(source, filter, after.take(), max_count)
                 .await?;
             let has_more = found.len() == max_count as usize;
-            let stock = self.short_rows(filter, &former, &found).await?;
+            let stock = self.short_rows(filter, &previous, &found).await?;
             rows.extend(found.into_iter().map(|(position, found)| {
                 let cursor = ReservationCursor {
                     source: index,
@@ -216,7 +216,7 @@ impl Stock {
                 };
                 (
                     cursor,
-                    found.filter(|found| filter.matches(found, &former, &stock)),
+                    found.filter(|found| filter.matches(found, &previous, &stock)),
                 )
             }));
             if has_more {
@@ -229,7 +229,7 @@ impl Stock {
     async fn sources(
         &self,
         filter: &ReservationFilter,
-        former: &[FormerSku],
+        previous: &[FormerSku],
         cursor: Option<ReservationCursor>,
     ) -> Result<Vec<Source>, StockError> {
         if let Some(text) = &filter.search {
@@ -244,8 +244,8 @@ impl Stock {
             (None, _) if filter.only_short => vec![confirmed, Source::Held],
             (Some(State::Held), _) if filter.only_short => vec![Source::Held],
             (_, Some(sku)) if self.uses_ledger(sku, cursor).await? => {
-                let epoch = former.first().map_or(0, |latest| latest.present_epoch);
-                let earlier = former
+                let epoch = previous.first().map_or(0, |latest| latest.present_epoch);
+                let earlier = previous
                     .iter()
                     .map(|name| Source::Ledger(name.sku.clone(), name.epoch..name.last_version));
                 once(Source::Ledger(sku.clone(), epoch..i64::MAX))
@@ -363,7 +363,7 @@ impl Stock {
     async fn short_rows(
         &self,
         filter: &ReservationFilter,
-        former: &[FormerSku],
+        previous: &[FormerSku],
         found: &[Candidate],
     ) -> Result<Vec<StockRow>, StockError> {
         if !filter.only_short {
@@ -372,7 +372,7 @@ impl Stock {
         let parts = found
             .iter()
             .flat_map(|(_, found)| found)
-            .flat_map(|found| filter.parts(found, former));
+            .flat_map(|found| filter.parts(found, previous));
         let skus: BTreeSet<_> = parts.map(|part| part.sku.clone()).collect();
         let mut rows = self.rows(skus.into_iter().collect()).await?;
         rows.retain(|row| row.shortage() > 0);
@@ -396,8 +396,8 @@ impl ReservationFilter {
             && !self.only_paid
     }
 
-    fn matches(&self, found: &Reservation, former: &[FormerSku], short: &[StockRow]) -> bool {
-        let mut parts = self.parts(found, former);
+    fn matches(&self, found: &Reservation, previous: &[FormerSku], short: &[StockRow]) -> bool {
+        let mut parts = self.parts(found, previous);
         if let Some(location) = &self.location {
             parts.retain(|part| self.is_at(location, found, part));
         }
@@ -423,11 +423,11 @@ impl ReservationFilter {
     }
 
     /// Returns the parts of a reservation that the SKU selects. A bundle's SKU selects all its components.
-    fn parts<'a>(&self, found: &'a Reservation, former: &[FormerSku]) -> Vec<&'a HeldLine> {
+    fn parts<'a>(&self, found: &'a Reservation, previous: &[FormerSku]) -> Vec<&'a HeldLine> {
         let has_sku = |line: &HeldLine| {
             // A cart keeps its old SKU, and an order gets the new one.
             self.sku.as_ref().is_none_or(|sku| *sku == line.sku)
-                || former
+                || previous
                     .iter()
                     .any(|name| name.sku == line.sku && name.epoch == line.epoch)
         };

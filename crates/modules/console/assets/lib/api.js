@@ -134,7 +134,7 @@ export function useSession(session) {
   caller = undefined;
 }
 
-/** Replaces the person of the present session. @param {Schemas["Person"]} person */
+/** Replaces the person of the current session. @param {Schemas["Person"]} person */
 export const updatePerson = (person) =>
   localStorage.setItem(SESSION, JSON.stringify({ ...storedSession(), person }));
 

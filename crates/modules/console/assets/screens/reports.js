@@ -61,7 +61,7 @@ const REPORTS = [
   {
     name: "stock-value",
     title: "Stock value",
-    text: "The units on hand at sellable locations, at their present cost.",
+    text: "The units on hand at sellable locations, at their current cost.",
     hasCosts: true,
     render: stockValue,
   },

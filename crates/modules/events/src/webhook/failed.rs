@@ -3,7 +3,7 @@
 //! An event that keeps failing while others pass moves to a table, so that the cursor can go on. The server that holds the lease retries
 //! it for a day. After that, it waits until someone resumes the webhook, or until a `feed.gap` replaces it.
 //!
-//! What is sent or shown is limited to the webhook's present types, because those are what a caller's scopes are checked against.
+//! What is sent or shown is limited to the webhook's current types, because those are what a caller's scopes are checked against.
 
 use std::time::Duration;
 

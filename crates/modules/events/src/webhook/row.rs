@@ -99,7 +99,7 @@ impl Record {
         (!self.json.is_empty()).then(|| Definition::parse(&self.json))
     }
 
-    /// Makes a newly configured webhook start at the present. It takes over the name and the cursor of one of the API, because an
+    /// Makes a newly configured webhook start at the current time. It takes over the name and the cursor of one of the API, because an
     /// API caller must not be able to prevent the start of a server. A pause after `410 Gone` ends, because the URL may have changed.
     pub(crate) async fn configure(host: &Host, name: &str) -> Result<(), StoreError> {
         let state = State::starting(host.store.newest_change().await?);

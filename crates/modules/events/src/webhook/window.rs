@@ -70,7 +70,7 @@ struct Pending<C> {
     rejections: u32,
     is_rejected: bool,
     due: Duration,
-    /// Whether the present attempt has started right after another event passed.
+    /// Whether the current attempt has started right after another event passed.
     follows_a_pass: bool,
 }
 

@@ -40,7 +40,7 @@ struct File<'a> {
 }
 
 impl Images {
-    /// Gives a variant's product the present content of a file. An earlier image of that file stays until the new one is rendered.
+    /// Gives a variant's product the current content of a file. An earlier image of that file stays until the new one is rendered.
     pub(super) async fn import_file(
         &self,
         variant: &Variant,
@@ -70,8 +70,8 @@ impl Images {
         let upload = self.receive(ImportImage::KIND, product, bytes).await;
         let upload = upload.map_err(failure)?;
         let content_hash = *upload.hash.as_bytes();
-        let former_names = folder::former_names(&before, key, variant.id, content_hash);
-        let renamed = renamed(inbox, former_names).await?;
+        let previous_names = folder::previous_names(&before, key, variant.id, content_hash);
+        let renamed = renamed(inbox, previous_names).await?;
         // Sync tools upload unchanged files again, and variants share their photos. Neither is rendered twice.
         let source = source_of(&format!("inbox:{}", upload.hash));
         let _lock = self.downloads.sources.lock(&source).await;
@@ -117,7 +117,7 @@ impl Images {
         edit: &ImageEdit,
     ) -> Result<(), ShopError> {
         folder::keep_chosen_order(&mut locked.images);
-        let former_links = folder::links(&locked.images);
+        let previous_links = folder::links(&locked.images);
         let (old, place) = folder::overwrite(&mut locked.images, file.key, file.content_hash);
         // The old image goes first, to make room in a full gallery.
         match &old {
@@ -160,7 +160,7 @@ impl Images {
             locked.pass_links(old, id);
         }
         // An old image that stays for the files of other variants no longer shows this one.
-        for &(variant, image) in former_links.difference(&folder::links(&locked.images)) {
+        for &(variant, image) in previous_links.difference(&folder::links(&locked.images)) {
             if image != id {
                 locked.unlink(variant, image);
             }
@@ -171,10 +171,10 @@ impl Images {
 }
 
 /// Returns those of the files with the bytes of a new file that no longer exist.
-async fn renamed(inbox: &Inbox, former_names: Vec<String>) -> Result<Vec<String>, Failure> {
+async fn renamed(inbox: &Inbox, previous_names: Vec<String>) -> Result<Vec<String>, Failure> {
     let mut renamed = Vec::new();
     let mut copies = 0;
-    for key in former_names {
+    for key in previous_names {
         if inbox.contains(&key).await? {
             copies += 1;
         } else {

@@ -1,6 +1,6 @@
 //! The image URLs that an import states for its products, and the job `image.download`, which applies them.
 //!
-//! A job reads the present list under the lock of its product, so jobs of older imports can run in any order. Only imports write
+//! A job reads the current list under the lock of its product, so jobs of older imports can run in any order. Only imports write
 //! the list, and only jobs write what was applied of it, so neither can undo a concurrent change of the other.
 
 mod outdated;

@@ -163,7 +163,7 @@ pub(crate) struct StockValue {
     variant: ReportedVariant,
     /// Units on the shelves of sellable locations, including those that are sold and not shipped.
     on_hand: i64,
-    /// The variant's present `cost`, in minor units; `null` if it has none.
+    /// The variant's current `cost`, in minor units; `null` if it has none.
     #[schema(required = true)]
     cost: Option<i64>,
     /// `on_hand` times `cost`.

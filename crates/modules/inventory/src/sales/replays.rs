@@ -1,6 +1,6 @@
 //! Lookup of idempotency keys before a change of stock.
 //!
-//! A retry must get its response even while its rows are locked, so the lookup has a round trip of its own. On PostgreSQL, that flight also
+//! A retry must get its response even while its rows are locked, so the lookup has a round trip of its own. On PostgreSQL, that pipeline also
 //! reads the reservation and the statuses of the variants, which the change would otherwise wait for one by one.
 
 use std::collections::HashMap;
@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use stanchion_catalog::Catalog;
 use stanchion_kernel::Uuid;
 use stanchion_shop::{Shop, ShopError};
-use stanchion_stock::flight::Lookup;
+use stanchion_stock::pipeline::Lookup;
 use stanchion_stock::{Lines, Outcome, Reservation, StockError};
 use stanchion_store::idempotency::IdempotencyKey;
-use stanchion_store::postgres::{Executor as _, Flight};
+use stanchion_store::postgres::{Executor as _, Pipeline};
 use stanchion_store::{Backend, Postgres, Reserved, SharedReads, StoreError};
 use tokio::sync::OwnedMutexGuard;
 
@@ -97,7 +97,7 @@ async fn read(shop: Shop, all: Vec<Wanted>) -> Result<Vec<Found>, StockError> {
     let keys: Vec<_> = all.iter().filter_map(|wanted| wanted.key.clone()).collect();
     let (outcomes, reservations) = match shop.host().store.backend() {
         Backend::Sqlite(_) => (shop.stock().outcomes(&keys).await?, Vec::new()),
-        Backend::Postgres(postgres) => read_in_one_flight(&shop, postgres, &keys, &all).await?,
+        Backend::Postgres(postgres) => read_in_one_pipeline(&shop, postgres, &keys, &all).await?,
     };
     let mut outcomes = outcomes.into_iter();
     let found = all.into_iter().map(|wanted| Found {
@@ -112,7 +112,7 @@ async fn read(shop: Shop, all: Vec<Wanted>) -> Result<Vec<Found>, StockError> {
 }
 
 /// Returns the outcomes and the reservations, and puts the statuses into their cache.
-async fn read_in_one_flight(
+async fn read_in_one_pipeline(
     shop: &Shop,
     postgres: &Postgres,
     keys: &[IdempotencyKey],
@@ -125,10 +125,10 @@ async fn read_in_one_flight(
 
     let sales = postgres.reserved(Reserved::Sales);
     let mut connection = sales.acquire().await?;
-    let mut flight = Flight::new();
-    let lookup = Lookup::start(&shop.host().store, &mut flight, keys, &ids)?;
-    let statuses = (!skus.is_empty()).then(|| flight.add(Catalog::statuses_query(&skus)));
-    let mut responses = connection.send(flight).await.map_err(StoreError::from)?;
+    let mut pipeline = Pipeline::new();
+    let lookup = Lookup::start(&shop.host().store, &mut pipeline, keys, &ids)?;
+    let statuses = (!skus.is_empty()).then(|| pipeline.add(Catalog::statuses_query(&skus)));
+    let mut responses = connection.send(pipeline).await.map_err(StoreError::from)?;
     drop(connection);
 
     if let Some(statuses) = statuses {
@@ -171,7 +171,7 @@ impl Sales {
             .unwrap_or_else(|_| Err(StoreError::Busy("timed out waiting for other changes").into()))
     }
 
-    /// Responds to the retry of a new or changed reservation with the first refusal, or with the reservation in its present state.
+    /// Responds to the retry of a new or changed reservation with the first refusal, or with the reservation in its current state.
     pub async fn replay_reservation(&self, outcome: Outcome) -> Result<Reservation, ShopError> {
         let first = Reservation::try_from(outcome)?;
         Ok(self.stock.refresh(&first).await?)

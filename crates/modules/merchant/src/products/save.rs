@@ -302,9 +302,9 @@ impl Products {
         let mut new_skus = HashMap::new();
         let mut bundles = Vec::new();
         for variant in &write.variants {
-            if let Some(former) = variant.former_sku() {
-                new_skus.insert(former, &variant.fields.sku);
-                bundles.extend(self.shop.stock().bundles_of(former, tx).await?);
+            if let Some(previous) = variant.former_sku() {
+                new_skus.insert(previous, &variant.fields.sku);
+                bundles.extend(self.shop.stock().bundles_of(previous, tx).await?);
             }
         }
         if bundles.is_empty() {

@@ -1,7 +1,7 @@
 //! Automatic mitigations.
 //!
 //! A server acquires a lease for the lifetime of its mitigation, and again for each renewal. All automatic mitigations have the same
-//! name, so that at most one is in effect. Its credential contains the fence of the lease, so that a former holder can neither end nor
+//! name, so that at most one is in effect. Its credential contains the fence of the lease, so that a previous holder can neither end nor
 //! renew the mitigation of its successor.
 
 use std::error::Error;

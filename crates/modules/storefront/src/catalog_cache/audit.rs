@@ -87,8 +87,9 @@ impl CatalogCache {
         // Each change that the load has seen now removes the entry. Equal content would prove less, because a stock level can change and
         // change back without a new revision.
         self.invalidator.catch_up().await.ok()?;
-        let present = self.products.peek(&PageKey::Shop(id))?;
-        let is_same_entry = cached.as_ref().map(Arc::as_ptr) == present.as_ref().map(Arc::as_ptr);
+        let current_entry = self.products.peek(&PageKey::Shop(id))?;
+        let is_same_entry =
+            cached.as_ref().map(Arc::as_ptr) == current_entry.as_ref().map(Arc::as_ptr);
         let content = |page: Arc<CachedProduct>| {
             (
                 page.json.clone(),

@@ -23,7 +23,7 @@ pub(super) trait Table: Clone + Send + Sync + 'static {
 impl Table for Markets {
     async fn query(catalog: Catalog) -> Result<Self, Problem> {
         catalog
-            .markets_with_former_values()
+            .markets_with_previous_values()
             .await
             .map_err(to_problem)
     }

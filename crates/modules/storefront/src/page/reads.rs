@@ -7,7 +7,7 @@ use stanchion_kernel::Uuid;
 use stanchion_kernel::calls::Calls;
 use stanchion_shop::Supply;
 use stanchion_stock::Stock;
-use stanchion_stock::flight::LevelsOf;
+use stanchion_stock::pipeline::LevelsOf;
 use stanchion_store::{Backend, Postgres, SharedReads, Store, StoreError};
 
 use super::skus;
@@ -23,17 +23,17 @@ pub(crate) struct PageReads {
 
 #[derive(Debug)]
 enum Shared {
-    /// PostgreSQL gets one flight for whole pages. Only the components of bundles need more.
+    /// PostgreSQL gets one pipeline for whole pages. Only the components of bundles need more.
     Pages(SharedReads<Uuid, SharedPage, CatalogError>),
     /// SQLite has no round trips, so each step runs on its own, and only if the product needs it.
     Supply(SharedReads<Vec<String>, Arc<Supply>, CatalogError>),
 }
 
-/// One caller's part of a flight.
+/// One caller's part of a pipeline.
 struct SharedPage {
     page: Option<PartialPage>,
     supply: Arc<Supply>,
-    /// The flight's statements, so that the caller's trace shows which of them was slow.
+    /// The pipeline's statements, so that the caller's trace shows which of them was slow.
     calls: Calls,
 }
 

@@ -15,7 +15,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_shop::access::{can_read, find_market};
 use stanchion_shop::problems::to_problem;
 use stanchion_shop::{Availability, Supply};
-use stanchion_stock::{Line, Location, MAX_QUANTITY, StockRow, flight};
+use stanchion_stock::{Line, Location, MAX_QUANTITY, StockRow, pipeline};
 use stanchion_store::Backend;
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{Query, QueryParameters};
@@ -243,7 +243,7 @@ pub(crate) async fn get_availability(
     Ok(([(CACHE_CONTROL, "private, no-cache")], Json(list)).into_response())
 }
 
-/// Returns the requested market if the caller may see it, with its former values if a prior price needs them.
+/// Returns the requested market if the caller may see it, with its previous values if a prior price needs them.
 async fn readable_market(
     catalog: &Catalog,
     caller: &Caller,
@@ -269,7 +269,7 @@ async fn readable_market(
             .is_some()
     };
     if query.details && priced.variants.iter().flatten().any(is_on_sale) {
-        market = Arc::new(catalog.with_former_values(&market).await?);
+        market = Arc::new(catalog.with_previous_values(&market).await?);
     }
     Ok(Some(market))
 }
@@ -326,7 +326,7 @@ async fn read(
         .collect();
     let skus: Vec<&str> = skus.iter().map(String::as_str).collect();
     if let Backend::Postgres(postgres) = storefront.shop.host().store.backend() {
-        let rows = flight::levels(&storable);
+        let rows = pipeline::levels(&storable);
         return Ok(catalog
             .priced_variants_with(postgres, &skus, market, locale, details, rows)
             .await?);

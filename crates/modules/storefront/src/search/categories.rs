@@ -12,7 +12,7 @@ use super::parse_rule;
 #[derive(Debug, Default)]
 pub(crate) struct Categories {
     by_key: HashMap<String, (Category, Featured)>,
-    /// The key for each present or old slug.
+    /// The key for each current or old slug.
     keys: HashMap<String, String>,
     /// Keys of the categories with a rule, and of their ancestors.
     always_public: HashSet<String>,
@@ -94,7 +94,7 @@ impl Categories {
         self.by_key.get(key).map(|(category, _)| category)
     }
 
-    /// Finds the category with a key, or else with a present or old slug.
+    /// Finds the category with a key, or else with a current or old slug.
     fn find(&self, key_or_slug: &str) -> Option<&(Category, Featured)> {
         let by_slug = || self.by_key.get(self.keys.get(key_or_slug)?);
         self.by_key.get(key_or_slug).or_else(by_slug)

@@ -355,7 +355,7 @@ impl<'a> Indexer<'a> {
         self.live.has_index()
     }
 
-    /// Writes a page of changes to the index. It can be repeated after an error, because it writes the present state of each product.
+    /// Writes a page of changes to the index. It can be repeated after an error, because it writes the current state of each product.
     async fn write_changes(&mut self, page: &Page) -> Result<(), Failure> {
         let mut ids = BTreeSet::new();
         let mut levels = Vec::new();
@@ -406,7 +406,7 @@ impl<'a> Indexer<'a> {
         Ok(())
     }
 
-    /// Replaces products by their present state. Deleted and unreadable ones leave the index.
+    /// Replaces products by their current state. Deleted and unreadable ones leave the index.
     async fn replace(&mut self, mut ids: &[Uuid]) -> Result<(), Failure> {
         let catalog = self.search.shop.catalog();
         while !ids.is_empty() {
@@ -523,7 +523,7 @@ impl<'a> Indexer<'a> {
 
     async fn load_markets(&mut self) -> Result<(), Failure> {
         let catalog = self.search.shop.catalog();
-        self.markets = catalog.markets_with_former_values().await?;
+        self.markets = catalog.markets_with_previous_values().await?;
         Ok(())
     }
 

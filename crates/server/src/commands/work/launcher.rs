@@ -34,7 +34,7 @@ impl Launcher {
 
     pub(super) fn start(&self, place: u32) -> io::Result<Started> {
         let supervisor = std::process::id();
-        // The name must differ from the names of workers on other machines and of former workers.
+        // The name must differ from the names of workers on other machines and of previous workers.
         let (_, unique) = self.ids.next().as_u64_pair();
         let name = format!("work-{supervisor}-{place}-{:08x}", unique & 0xffff_ffff);
         let worker = Worker::new(&name).map_err(io::Error::other)?;

@@ -153,7 +153,7 @@ pub(super) async fn move_sale_date(shop: &Shop, statement: &'static str) {
     assert!(shop.world.catalog.apply_sale_dates().await.unwrap() > 0);
 }
 
-/// Checks the `lowest_prior_price` of the variant `a` wherever it is shown, as soon as that place has the product's present version.
+/// Checks the `lowest_prior_price` of the variant `a` wherever it is shown, as soon as that place has the product's current version.
 async fn assert_shown(shop: &Shop, expected: &Value) {
     let details = shop.get("/v1/products?sku=a&details=true").await;
     let stored = &details["items"][0];
@@ -168,7 +168,7 @@ async fn assert_shown(shop: &Shop, expected: &Value) {
             body.pointer(product).cloned().unwrap_or_default()
         };
         let is_present = async || read().await["version"] == stored["version"];
-        eventually("the present version is shown", SOON, is_present).await;
+        eventually("the current version is shown", SOON, is_present).await;
         let product = read().await;
         let variant = product.pointer(variant).unwrap();
         assert_eq!(variant["lowest_prior_price"], *expected, "{path}");

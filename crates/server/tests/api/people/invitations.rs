@@ -11,7 +11,7 @@ use crate::world::each;
 
 on_both_databases! {
     someone_whose_link_has_expired_can_be_invited_again
-    inviting_again_needs_the_scopes_of_the_former_role
+    inviting_again_needs_the_scopes_of_the_previous_role
     only_a_valid_link_names_its_account
 }
 
@@ -49,7 +49,7 @@ async fn someone_whose_link_has_expired_can_be_invited_again(shop: Shop) {
     assert_eq!(shop.sign_in("ed", PASSWORD).status().await, 201);
 }
 
-async fn inviting_again_needs_the_scopes_of_the_former_role(shop: Shop) {
+async fn inviting_again_needs_the_scopes_of_the_previous_role(shop: Shop) {
     shop.invite(&shop.key, "ann", "owner").created().await;
     shop.pass_hours(24).await;
     let narrow = shop

@@ -421,9 +421,9 @@ async fn a_removed_person_stays_out_until_they_are_invited_again(company: Compan
     let member = company.browser(&max).await;
     let never_linked = shop.join("ed", "editor").await;
     let unlinked = shop.join("wes", "warehouse").await;
-    let former = account("wes.at.work", &["editors"]);
+    let previous = account("wes.at.work", &["editors"]);
     company
-        .link(&unlinked, &with_address_of("wes", former.clone()))
+        .link(&unlinked, &with_address_of("wes", previous.clone()))
         .ok()
         .await;
     let reset = company.as_admin(Method::POST, &format!("{}/password-link", unlinked.path));
@@ -437,7 +437,7 @@ async fn a_removed_person_stays_out_until_they_are_invited_again(company: Compan
     }
     assert!(!shop.is_signed_in(&member).await);
     let renamed = merged(max.clone(), &json!({"email": "new@shop.example"}));
-    for account in [&max, &renamed, &former, &account("ed", &["editors"])] {
+    for account in [&max, &renamed, &previous, &account("ed", &["editors"])] {
         assert_forbidden(company.sign_in(account), "no access").await;
     }
     let link = shop.invite(&shop.key, "max", "viewer").created().await;

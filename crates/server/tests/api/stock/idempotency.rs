@@ -10,7 +10,7 @@ use crate::world::{SOON, World};
 
 on_both_databases! {
     a_retry_gets_the_first_response_and_changes_nothing
-    a_retry_shows_the_present_state_of_its_reservation
+    a_retry_shows_the_current_state_of_its_reservation
     all_but_the_first_response_are_marked_as_replayed
     a_key_covers_the_parsed_body_and_if_match
 }
@@ -34,7 +34,7 @@ async fn a_retry_gets_the_first_response_and_changes_nothing(world: World) {
     assert_eq!(shop.quantities("VASE").await, (0, 0, 0));
 }
 
-async fn a_retry_shows_the_present_state_of_its_reservation(world: World) {
+async fn a_retry_shows_the_current_state_of_its_reservation(world: World) {
     let shop = stock_shop(world).await;
     shop.receive("LAMP", 10).await;
     let reserve = async |key, ttl: u32| {

@@ -9,7 +9,7 @@ use crate::shop::Shop;
 use crate::world::World;
 
 on_both_databases! {
-    an_order_lists_only_its_own_movements_also_under_a_former_sku
+    an_order_lists_only_its_own_movements_also_under_a_previous_sku
 }
 
 /// Returns the kind, the quantity and the SKU of each movement of the reservation at `path`.
@@ -24,7 +24,7 @@ async fn steps(shop: &Shop, path: &str) -> Vec<String> {
     items.iter().map(describe).collect()
 }
 
-async fn an_order_lists_only_its_own_movements_also_under_a_former_sku(world: World) {
+async fn an_order_lists_only_its_own_movements_also_under_a_previous_sku(world: World) {
     let shop = stock_shop(world).await;
     shop.receive("LAMP", 9).await;
     let order = shop.create_order("LAMP", 5).await;

@@ -211,8 +211,8 @@ async fn an_order_and_the_history_follow_a_renamed_product(world: World) {
     assert_eq!(first_page.get("former_skus"), None);
     let last_page = shop.get("/v1/stock/LANTERN/movements").await;
     let mut history = Vec::new();
-    for former in last_page["former_skus"].as_array().unwrap() {
-        let [sku, cursor] = ["sku", "cursor"].map(|field| former[field].as_str().unwrap());
+    for previous in last_page["former_skus"].as_array().unwrap() {
+        let [sku, cursor] = ["sku", "cursor"].map(|field| previous[field].as_str().unwrap());
         let page = shop
             .get(&format!("/v1/stock/{sku}/movements?cursor={cursor}"))
             .await;

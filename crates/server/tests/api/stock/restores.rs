@@ -40,7 +40,7 @@ async fn rename(shop: &Shop, from: &str, to: &str) {
     shop.edit_product(from, json!({"sku": to})).ok().await;
 }
 
-/// Returns the present SKUs of the best sellers, and their sold units.
+/// Returns the current SKUs of the best sellers, and their sold units.
 async fn best_sellers(shop: &Shop) -> (Value, Value) {
     let items = super::reports::read_report(shop, "best-sellers").await["items"].take();
     let mut skus = Vec::new();

@@ -165,7 +165,7 @@ impl Tables {
         }
     }
 
-    /// Adapts the versions of a plan to the present rows, but not its quantities.
+    /// Adapts the versions of a plan to the current rows, but not its quantities.
     fn move_over(&self, plan: &mut Plan) {
         for (expected, row) in &mut plan.rows {
             let now = self.rows.get(&row.sku).map_or(0, |now| now.version);

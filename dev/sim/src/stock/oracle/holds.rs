@@ -175,7 +175,7 @@ impl Cart<'_> {
         Ok(())
     }
 
-    /// A line that does not grow keeps its record. Any other follows the present bundle and switches.
+    /// A line that does not grow keeps its record. Any other follows the current bundle and switches.
     fn recipe<'a>(&'a self, sku: &'a str) -> Recipe<'a> {
         let kept = |old: &&HeldLine| old.sku == sku && self.wanted.quantity_of(sku) <= old.quantity;
         let part = |sku: &'a str, quantity| (sku, quantity, !self.uncounted.contains(sku));

@@ -26,16 +26,16 @@ pub(super) struct Model {
     pub(super) counts: BTreeMap<(String, String), Timestamp>,
     /// The first state of each reservation.
     made: BTreeMap<Uuid, Reservation>,
-    /// The time and the switches that the present decision has read.
+    /// The time and the switches that the current decision has read.
     pub(super) now: Timestamp,
     uncounted: BTreeSet<String>,
-    /// The rows that the present commit has read but does not write. Without locks, they may have changed since.
+    /// The rows that the current commit has read but does not write. Without locks, they may have changed since.
     only_read: BTreeMap<String, StockRow>,
-    /// The movements of reservations that the present commit writes, and that no command has explained yet.
+    /// The movements of reservations that the current commit writes, and that no command has explained yet.
     unexplained: VecDeque<Movement>,
-    /// The outcome that the ledger has reported for the present command.
+    /// The outcome that the ledger has reported for the current command.
     told: Option<Outcome>,
-    /// The reason why the ledger's choice of units for the present command is wrong.
+    /// The reason why the ledger's choice of units for the current command is wrong.
     pub(super) objection: Option<String>,
     responses: BTreeMap<(String, String), First>,
 }
@@ -258,19 +258,19 @@ impl Model {
         )
     }
 
-    /// Records the first failed check of the present command.
+    /// Records the first failed check of the current command.
     pub(super) fn object(&mut self, checked: Result<(), String>) {
         self.objection = self.objection.take().or(checked.err());
     }
 
-    /// The rows as the present decision knows them.
+    /// The rows as the current decision knows them.
     pub(super) fn rows_as_read(&self) -> BTreeMap<String, StockRow> {
         let mut rows = self.rows.clone();
         rows.extend(self.only_read.clone());
         rows
     }
 
-    /// The units that the present shipment books at a SKU's location without taking them from the shelf. [`Self::book`] allows that
+    /// The units that the current shipment books at a SKU's location without taking them from the shelf. [`Self::book`] allows that
     /// only for uncounted SKUs.
     pub(super) fn shipped_without_stock(
         &self,

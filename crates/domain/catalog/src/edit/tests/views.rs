@@ -102,7 +102,7 @@ fn a_cached_view_gives_the_same_market_view_as_the_stored_product() {
         fields: serde_json::from_value(fields).unwrap(),
         version: 1,
         updated_at: Default::default(),
-        former: Vec::new(),
+        previous: Vec::new(),
     };
     let mut shirt = shirt();
     shirt.images = (0..3).map(image).collect();

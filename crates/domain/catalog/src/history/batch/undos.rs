@@ -94,13 +94,13 @@ impl Batch {
             (_, None) if newest.subject.kind != ChangeKind::Deleted => {
                 planned.skip(SkipReason::Missing);
             }
-            (_, None) => match item.remains {
+            (_, None) => match item.tombstone {
                 None => planned.skip(SkipReason::Expired),
                 // It was restored and deleted again.
-                Some(remains) if remains.revision.version != newest.version => {
+                Some(tombstone) if tombstone.revision.version != newest.version => {
                     planned.skip(SkipReason::Changed);
                 }
-                Some(remains) => self.plan_restore(remains, &item.changes, planned)?,
+                Some(tombstone) => self.plan_restore(tombstone, &item.changes, planned)?,
             },
             (ChangeKind::Updated, Some(product)) => {
                 if !deleted_images.is_empty() {
@@ -205,16 +205,16 @@ impl Batch {
 
     fn plan_restore(
         &self,
-        remains: Product,
+        tombstone: Product,
         changes: &[Recorded],
         planned: &mut Planned,
     ) -> Result<(), CatalogError> {
         let deletion = &changes[0];
-        let mut input = undo::restore(remains.id, &deletion.diff)?;
+        let mut input = undo::restore(tombstone.id, &deletion.diff)?;
         input
             .fields
             .translations
-            .clone_from(&remains.fields.translations);
+            .clone_from(&tombstone.fields.translations);
         // An undo can hide a product in its first pass, and delete it in the second.
         for change in &changes[1..] {
             undo::revert_product(&mut input, &change.diff, |_| None, planned)?;
@@ -222,14 +222,14 @@ impl Batch {
         if self.owners.slugs.contains_key(&input.fields.slug) {
             input.fields.slug.clear();
         }
-        let Some(mut write) = self.prepare_undo(&remains, input)? else {
+        let Some(mut write) = self.prepare_undo(&tombstone, input)? else {
             return Ok(());
         };
         write.is_restored = true;
-        write.restored_images = remains.images.iter().map(|image| image.id).collect();
+        write.restored_images = tombstone.images.iter().map(|image| image.id).collect();
         write.state.former_slug = None;
         write.currency.clone_from(&deletion.diff.currency);
-        planned.step = Some(self.step(remains, write));
+        planned.step = Some(self.step(tombstone, write));
         Ok(())
     }
 
@@ -263,13 +263,13 @@ impl Batch {
 }
 
 /// Lists the slugs and the SKUs that an undo of these changes would use again.
-pub(super) fn former_names(changes: &[Recorded]) -> (Vec<&str>, Vec<&str>) {
+pub(super) fn previous_names(changes: &[Recorded]) -> (Vec<&str>, Vec<&str>) {
     let mut slugs = Vec::new();
     let mut skus = Vec::new();
     for diff in changes.iter().flat_map(|change| &change.diff.fields) {
         slugs.extend(former_slug(diff));
         skus.extend(former_sku(diff));
-        skus.extend(former_components(diff));
+        skus.extend(previous_components(diff));
     }
     (slugs, skus)
 }
@@ -286,7 +286,7 @@ fn former_sku(diff: &FieldDiff) -> Option<&str> {
     }
 }
 
-pub(super) fn former_components(diff: &FieldDiff) -> Vec<&str> {
+pub(super) fn previous_components(diff: &FieldDiff) -> Vec<&str> {
     let components = match diff.field.as_str() {
         "components" => diff.before.as_array(),
         VARIANT => diff.before["components"].as_array(),

@@ -14,8 +14,8 @@ fn day(number: i64) -> Timestamp {
 /// A regular price, a sale's price, start and end, and the end of the period.
 type Prices = (i64, Option<[i64; 3]>, i64);
 
-/// Returns the prior prices of a variant that was created on day 0. Each publication has the start and the end of its former time, and
-/// the start of its present one.
+/// Returns the prior prices of a variant that was created on day 0. Each publication has the start and the end of its previous time, and
+/// the start of its current one.
 fn prior_prices(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> PriorPrices {
     let mut periods = periods.iter().map(|&(regular_price, sale, until)| Period {
         regular_price,
@@ -26,10 +26,10 @@ fn prior_prices(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> PriorPr
         }),
         until: day(until),
     });
-    let present = periods.next().unwrap();
+    let current = periods.next().unwrap();
     let fields = VariantFields {
-        sale: present.sale,
-        ..VariantFields::new("LAMP", present.regular_price)
+        sale: current.sale,
+        ..VariantFields::new("LAMP", current.regular_price)
     };
     let variant = Variant {
         id: Uuid::nil(),
@@ -44,8 +44,8 @@ fn prior_prices(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> PriorPr
         },
     };
     let publication = |[published, hidden, republished]: [i64; 3]| Publication {
-        former: day(published)..day(hidden),
-        present: day(republished)..LAST_TIME,
+        previous: day(published)..day(hidden),
+        current: day(republished)..LAST_TIME,
     };
     let rows = periods.map(Some).chain([None]).map(|period| Found {
         id: variant.id,
@@ -75,12 +75,12 @@ fn partial(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> Option<(i64,
 
 #[test]
 fn the_window_is_the_30_days_before_the_sale() {
-    let present = (150, Some([80, 100, 999]), 999);
-    assert_eq!(lowest(&[present, (100, None, 71)]), Some(100));
-    assert_eq!(lowest(&[present, (100, None, 70)]), Some(150));
-    assert_eq!(lowest(&[present, (150, Some([60, 75, 77]), 90)]), Some(60));
+    let current = (150, Some([80, 100, 999]), 999);
+    assert_eq!(lowest(&[current, (100, None, 71)]), Some(100));
+    assert_eq!(lowest(&[current, (100, None, 70)]), Some(150));
+    assert_eq!(lowest(&[current, (150, Some([60, 75, 77]), 90)]), Some(60));
     // This sale was canceled before it started.
-    assert_eq!(lowest(&[present, (150, Some([60, 95, 97]), 90)]), Some(150));
+    assert_eq!(lowest(&[current, (150, Some([60, 95, 97]), 90)]), Some(150));
 }
 
 #[test]

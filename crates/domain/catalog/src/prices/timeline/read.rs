@@ -40,7 +40,7 @@ struct Replaced {
 }
 
 impl Catalog {
-    /// Reads what the variants' prior prices need; `None` if they have too many former prices. Only those rows tell when a sale began, so
+    /// Reads what the variants' prior prices need; `None` if they have too many previous prices. Only those rows tell when a sale began, so
     /// this starts with the recent ones, and looks further back for the variants that need it.
     pub(crate) async fn timelines(
         &self,
@@ -77,7 +77,7 @@ impl Catalog {
         Ok(Some(timelines))
     }
 
-    /// Reads a variant's timeline since its creation, or else that of its last [`MAX_PERIODS`] former prices.
+    /// Reads a variant's timeline since its creation, or else that of its last [`MAX_PERIODS`] previous prices.
     pub(crate) async fn whole_timeline(
         &self,
         variant: &Variant,
@@ -105,7 +105,7 @@ impl Catalog {
 
 impl PublicVariant<'_> {
     /// Returns a timeline that starts with the last edit. That is all that a market can need if it does not exist yet.
-    pub(crate) fn present_timeline(self) -> PriceTimeline {
+    pub(crate) fn current_timeline(self) -> PriceTimeline {
         let start = self.variant.edited.updated_at;
         build(self.variant, self.public, start, &[])
     }
@@ -151,7 +151,7 @@ fn build(
 ) -> PriceTimeline {
     // An edit may have followed since the variant was read.
     let rows = &rows[rows.partition_point(|row| row.until > variant.edited.updated_at)..];
-    let steps_of = |market: Option<&String>, present: MarketEntry| {
+    let steps_of = |market: Option<&String>, current: MarketEntry| {
         let mut steps = Steps::default();
         let mut since = start;
         for row in rows
@@ -167,7 +167,7 @@ fn build(
             since = row.until;
         }
         steps.push(
-            present,
+            current,
             &(since..variant.priced_at.max(since).saturating_add(TICK)),
         );
         steps
@@ -179,8 +179,8 @@ fn build(
         .chain(fields.markets.keys())
         .collect();
     let own = markets.into_iter().map(|key| {
-        let present = fields.markets.get(key).copied().unwrap_or_default();
-        (key.clone(), steps_of(Some(key), present))
+        let current = fields.markets.get(key).copied().unwrap_or_default();
+        (key.clone(), steps_of(Some(key), current))
     });
     PriceTimeline {
         public,

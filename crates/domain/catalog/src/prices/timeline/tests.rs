@@ -1,7 +1,7 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::FormerMarket;
+use crate::PreviousMarket;
 
 const TODAY: i64 = 200;
 
@@ -34,22 +34,22 @@ fn timeline(entries: &[(i64, Value)]) -> PriceTimeline {
 
 /// Creates a market from the day, the status and the rate of each version.
 fn market(versions: &[(i64, &str, &str)]) -> Market {
-    let mut former = Vec::new();
+    let mut previous = Vec::new();
     for (since, status, rate) in versions {
         let fields =
             json!({"currency": "CHF", "status": status, "rate": rate, "follows_sales": true});
-        former.push(FormerMarket {
+        previous.push(PreviousMarket {
             fields: serde_json::from_value(fields).unwrap(),
             since: day(*since),
         });
     }
-    let present = former.pop().unwrap();
+    let current = previous.pop().unwrap();
     Market {
         key: "ch".to_owned(),
-        fields: present.fields,
+        fields: current.fields,
         version: 1,
-        updated_at: present.since,
-        former,
+        updated_at: current.since,
+        previous,
     }
 }
 

@@ -34,7 +34,7 @@ const IDENTITIES: &[&str] = &[
     "user", "userid", "username", "sessionid", "buyer", "buyername", "customername", "recipient", "recipientname", "contact",
     "contactname", "firstname", "lastname", "fullname", "surname",
 ];
-/// Keys with the result of a feature flag, in the present and in the earlier conventions.
+/// Keys with the result of a feature flag, in the current and in the earlier conventions.
 #[rustfmt::skip]
 const VARIANTS: &[&str] = &["feature_flag.result.variant", "feature_flag.variant", "feature_flag.result.value"];
 /// Starts of words in keys whose values can be credentials or personal data.

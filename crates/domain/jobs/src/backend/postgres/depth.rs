@@ -127,7 +127,7 @@ mod tests {
         all[2].2 = [2, 0, 1];
         assert_eq!(numbers(counted.await.unwrap().0), all);
 
-        // The next lease can be shorter than the present ones, so the next count starts now at the latest.
+        // The next lease can be shorter than the current ones, so the next count starts now at the latest.
         let later = "UPDATE stanchion_jobs.jobs SET leased_until = now() + interval '1 day' WHERE state = 'running'";
         database.psql(later).await;
         let (_, ends) = depth(&mut connection, &[], second(0), 100).await.unwrap();

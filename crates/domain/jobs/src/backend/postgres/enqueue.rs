@@ -49,7 +49,7 @@ pub(super) async fn enqueue_and_admit(
     Ok(results)
 }
 
-/// Adds a statement to the next flight, with the queues and concurrency keys of these jobs, unless they have none.
+/// Adds a statement to the next pipeline, with the queues and concurrency keys of these jobs, unless they have none.
 async fn pass_concurrency_keys(
     tx: &mut dyn InTransaction,
     sql: &'static str,
@@ -66,7 +66,7 @@ async fn pass_concurrency_keys(
     Ok(())
 }
 
-/// Enqueues jobs in a transaction. Without unique keys, they travel with its next flight.
+/// Enqueues jobs in a transaction. Without unique keys, they travel with its next pipeline.
 async fn enqueue(
     tx: &mut dyn InTransaction,
     jobs: &[NewJob],

@@ -1,6 +1,6 @@
-//! Rates of the queues. Claims wait for the lock of a rate, so it is taken in the flight that commits.
+//! Rates of the queues. Claims wait for the lock of a rate, so it is taken in the pipeline that commits.
 
-use stanchion_store::postgres::{Executor, Flight, query};
+use stanchion_store::postgres::{Executor, Pipeline, query};
 use stanchion_store::{Postgres, StoreError};
 
 use crate::backend::{MAX_RATES, micros, row};
@@ -19,7 +19,7 @@ pub(super) async fn put(
     queue: &QueueName,
     rate: Rate,
 ) -> Result<bool, StoreError> {
-    let mut writes = Flight::new();
+    let mut writes = Pipeline::new();
     writes.add(query(LOCK_ALL));
     let put = query(PUT)
         .bind(queue.as_str())
@@ -34,7 +34,7 @@ pub(super) async fn put(
 }
 
 pub(super) async fn delete(postgres: &Postgres, queue: &QueueName) -> Result<bool, StoreError> {
-    let mut writes = Flight::new();
+    let mut writes = Pipeline::new();
     writes.add(query(LOCK).bind(queue.as_str()));
     let delete = writes.add(query(DELETE).bind(queue.as_str()));
     let responses = postgres.begin().await?.commit_with(writes).await?;

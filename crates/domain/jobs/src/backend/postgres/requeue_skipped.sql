@@ -1,5 +1,5 @@
 -- Finds jobs that claims and rescues have skipped, in a range of time, and moves them to a place where the next call finds them:
--- waiting jobs to the index of returned jobs, and expired leases to the present.
+-- waiting jobs to the index of returned jobs, and expired leases to the current time.
 -- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
 WITH waiting AS MATERIALIZED (
     SELECT skipped.id
@@ -26,7 +26,7 @@ WITH waiting AS MATERIALIZED (
 )
 UPDATE stanchion_jobs.jobs AS j
 SET returned = j.state = 'waiting',
-    -- A rescue that runs now may already be past the present.
+    -- A rescue that runs now may already be past the current time.
     leased_until = CASE WHEN j.state = 'running' THEN clock_timestamp() + interval '1 second' END,
     renewed_at = CASE WHEN j.state = 'running' THEN clock_timestamp() END
 FROM (SELECT id FROM waiting UNION ALL SELECT id FROM expired) AS skipped

@@ -23,7 +23,7 @@ pub(super) const OVERLAP: Duration = Duration::from_secs(10);
 const OVERLAP_PAUSE: u32 = 20;
 /// Longest pause between two scans that start before the cursor. It is much shorter than [`OVERLAP`], so that they leave no gap.
 const MAX_OVERLAP_PAUSE: Duration = Duration::from_secs(5);
-/// Start of a scan before the present, if a scan from the cursor reaches the statement timeout.
+/// Start of a scan before the current time, if a scan from the cursor reaches the statement timeout.
 const RECENT: Duration = Duration::from_mins(1);
 /// Maximum number of cursors. If there are more, all are dropped and found again.
 const MAX_CURSORS: usize = 4096;
@@ -217,7 +217,7 @@ impl Cursors {
             let is_scanned = indexes.contains(&end.index);
             let cursor = self.cursor(end.index);
             let is_overlap = cursor.next_overlap <= time.0;
-            // A complete scan ends at most `OVERLAP` before the present. If the cursor is much later, the clock of the database was
+            // A complete scan ends at most `OVERLAP` before the current time. If the cursor is much later, the clock of the database was
             // set back.
             let is_ahead = end.is_complete
                 && is_scanned
@@ -249,7 +249,7 @@ impl Cursors {
         }
     }
 
-    /// Moves cursors close to the present after a statement timeout. Otherwise each scan would fail until the old snapshot is closed.
+    /// Moves cursors close to the current time after a statement timeout. Otherwise each scan would fail until the old snapshot is closed.
     ///
     /// Known cursors stay after the first timeout, because the database may only have been busy. Running jobs are never skipped: if all
     /// workers are dead, an autoscaler has to see their jobs.
@@ -299,7 +299,7 @@ impl Cursors {
     }
 }
 
-/// Progress of the search for skipped jobs, which goes from the present into the past in rounds.
+/// Progress of the search for skipped jobs, which goes from the current time into the past in rounds.
 #[derive(Debug)]
 struct Search {
     /// End of the next range; `None` at the start of a round.

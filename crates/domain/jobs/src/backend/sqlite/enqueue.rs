@@ -63,7 +63,7 @@ fn insert(connection: &Connection, now: Timestamp, job: &NewJob) -> Result<Enque
     Ok(Enqueued::New(job.id))
 }
 
-/// Returns the time at which a job is due. A time in the past becomes the present.
+/// Returns the time at which a job is due. A time in the past becomes the current time.
 fn run_at(run_at: RunAt, now: Timestamp) -> Timestamp {
     match run_at {
         RunAt::Now => now,

@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stanchion_kernel::Timestamp;
-use stanchion_store::postgres::{Flight, PgTransaction, query, query_as, query_scalar};
+use stanchion_store::postgres::{PgTransaction, Pipeline, query, query_as, query_scalar};
 use stanchion_store::{Postgres, StoreError};
 
 use super::{
@@ -75,12 +75,12 @@ async fn load(
 }
 
 /// Returns the statements that store the changes. They fail if another server has created a row that was missing.
-fn save(buckets: &DurableBuckets) -> Flight {
-    let mut flight = Flight::new();
+fn save(buckets: &DurableBuckets) -> Pipeline {
+    let mut pipeline = Pipeline::new();
     let created = buckets.created();
     if !created.is_empty() {
         let has_overflow = created.iter().any(|key| namespace(key).ends_with(OVERFLOW));
-        flight.add(query(CREATING).bind(has_overflow));
+        pipeline.add(query(CREATING).bind(has_overflow));
     }
     let missing: Vec<_> = buckets.assumed_missing().map(String::as_bytes).collect();
     let conflict = || StoreError::Conflict("another server created the same bucket".to_owned());
@@ -107,9 +107,9 @@ fn save(buckets: &DurableBuckets) -> Flight {
             .bind(full_at)
             .bind(used_until)
             .bind(&missing);
-        flight.add(write.expect_rows(rows.len(), conflict));
+        pipeline.add(write.expect_rows(rows.len(), conflict));
     }
-    flight
+    pipeline
 }
 
 fn key(id: Vec<u8>) -> Result<String, StoreError> {

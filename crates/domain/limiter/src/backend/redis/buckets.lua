@@ -210,7 +210,7 @@ local function denial(bucket)
     return bucket.at > now and QUARANTINED or DENIED
 end
 
--- After the clock stepped back, the bucket fills from the present time on, and its leases keep their remaining time.
+-- After the clock stepped back, the bucket fills from the current time on, and its leases keep their remaining time.
 local function step_back(bucket, place)
     if bucket.at > now and bucket.at > open then
         local step = bucket.at - math.max(now, open)
@@ -264,7 +264,7 @@ end
 -- Applies each change of the limit at the moment at which it was made, like `LendingBucket::follow`.
 --
 -- The result is stored also for a denied call, because the key of a lowered limit must live longer. The exception is a shape that
--- the caller's history lacks: it may be newer, and the denials of a lagging server must not keep the bucket at the former rate.
+-- the caller's history lacks: it may be newer, and the denials of a lagging server must not keep the bucket at the previous rate.
 local function follow(bucket, place, shape, history)
     local versions, at = versions_of(history), bucket.at
     local is_outdated, may_store, has_changed = not has_shape(bucket, shape), #versions == 0, false
@@ -282,7 +282,7 @@ local function follow(bucket, place, shape, history)
     end
 end
 
--- Reads a bucket from the arguments. Returns its present state and its index in KEYS.
+-- Reads a bucket from the arguments. Returns its current state and its index in KEYS.
 local function take_bucket(keeps_shape)
     local place = number() + 2
     local shape = { per_token = number(), per_micro = number(), burst = number() }

@@ -22,7 +22,7 @@ pub(super) const SETTINGS: &[&str] = &[
     "rdb-del-sync-files",
 ];
 
-/// Guarantee during a failover, with the present settings.
+/// Guarantee during a failover, with the current settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailoverStatus {
     /// The promise.

@@ -288,7 +288,7 @@ async fn invalid_terms_are_rejected() {
 }
 
 #[tokio::test]
-async fn leases_of_the_former_limit_are_not_spent_and_their_return_adds_nothing() {
+async fn leases_of_the_previous_limit_are_not_spent_and_their_return_adds_nothing() {
     let world = World::new();
     let server = world.server(1);
     let fast = Limit::new("slow", Rate::per_second(10_000), 1000).unwrap();

@@ -1,6 +1,6 @@
 -- Returns the broken invariants of the ledger as (breach, subject, detail), from one snapshot. The location '' stands for backorders.
 WITH part AS NOT MATERIALIZED (
-    -- A line stands for itself if it has no components. An order has the present SKU of its product.
+    -- A line stands for itself if it has no components. An order has the current SKU of its product.
     SELECT r.id, r.state, r.created_at, part, coalesce(f.present_sku, part ->> 'sku') AS sku
     FROM stanchion_stock.reservations AS r
     CROSS JOIN jsonb_array_elements(r.lines) AS line

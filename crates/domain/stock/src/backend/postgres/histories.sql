@@ -1,4 +1,4 @@
--- The `History` of each shelf, including the product's former SKUs: one row for each `PastMovement`, or one without any.
+-- The `History` of each shelf, including the product's previous SKUs: one row for each `PastMovement`, or one without any.
 SELECT c.position, latest.stopped_at,
     -- A count from before the SKU's epoch is about an earlier product, so the start of the epoch supersedes it.
     greatest(latest.counted_at, (SELECT at FROM stanchion_stock.stock_movements WHERE c.is_count AND sku = c.sku AND version = c.epoch))

@@ -68,7 +68,7 @@ pub(super) const ROW: &str = select_rows!("WHERE sku = $1");
 pub(super) const ROWS_AFTER: &str = select_rows!("WHERE sku > $1 ORDER BY sku LIMIT $2");
 pub(super) const RESERVATIONS: &str = select_by_id!("");
 pub(super) const LOCK_RESERVATIONS: &str = select_by_id!("ORDER BY id FOR NO KEY UPDATE");
-pub(super) const PRESENT_SKUS: &str =
+pub(super) const CURRENT_SKUS: &str =
     "SELECT sku, epoch, last_version, present_sku, present_epoch FROM stanchion_stock.former_skus
     WHERE sku = ANY ((SELECT $1::text[])::text[])";
 pub(super) const REFERENCED: &str =
@@ -95,12 +95,12 @@ pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 pub(super) const LOCKED: &str = include_str!("locked.sql");
 pub(super) const REQUESTS: &str = include_str!("requests.sql");
 
-/// A reservation as it is stored, before [`with_present_skus`].
+/// A reservation as it is stored, before [`with_current_skus`].
 #[derive(Debug)]
 pub(super) struct FoundReservation {
     reservation: Reservation,
     /// Whether it is an order with a SKU that some product has given up.
-    has_former_sku: bool,
+    has_previous_sku: bool,
     pub(super) read_at: Timestamp,
 }
 
@@ -155,18 +155,18 @@ pub(super) fn reservations(ids: &[Uuid], lock: bool) -> PgQuery<FoundReservation
     query(sql).bind(ids).map(|row| {
         Ok(FoundReservation {
             reservation: reservation(&row)?,
-            has_former_sku: row.try_get(15)?,
+            has_previous_sku: row.try_get(15)?,
             read_at: Timestamp::from_datetime(row.try_get(0)?),
         })
     })
 }
 
 /// Follows renames, which takes a round trip only if there are any.
-pub(super) async fn with_present_skus(
+pub(super) async fn with_current_skus(
     connection: &mut dyn Executor,
     found: Vec<FoundReservation>,
 ) -> Result<Vec<Reservation>, StoreError> {
-    let has_renames = found.iter().any(|found| found.has_former_sku);
+    let has_renames = found.iter().any(|found| found.has_previous_sku);
     let reservations = found.into_iter().map(|found| found.reservation).collect();
     if has_renames {
         follow_renames(connection, reservations).await
@@ -184,7 +184,7 @@ pub(super) async fn by_id(
         return Ok(Vec::new());
     }
     let found = reservations(ids, false).fetch_all(&mut *connection).await?;
-    with_present_skus(connection, found).await
+    with_current_skus(connection, found).await
 }
 
 pub(super) async fn scan(
@@ -239,7 +239,7 @@ pub(super) async fn scan(
     .await
 }
 
-/// Gives orders the present SKUs of their products. It needs no statement for carts.
+/// Gives orders the current SKUs of their products. It needs no statement for carts.
 async fn follow_renames(
     connection: &mut dyn Executor,
     mut found: Vec<Reservation>,
@@ -250,14 +250,14 @@ async fn follow_renames(
         .map(str::to_owned)
         .collect();
     if !skus.is_empty() {
-        let former = query(PRESENT_SKUS)
+        let previous = query(CURRENT_SKUS)
             .bind(skus)
             .map(|row| former_skus::former_sku(&Row::Postgres(&row)))
             .fetch_all(connection)
             .await?;
         found
             .iter_mut()
-            .for_each(|order| order.follow_renames(&former));
+            .for_each(|order| order.follow_renames(&previous));
     }
     Ok(found)
 }

@@ -2,8 +2,8 @@ use stanchion_store::query::for_postgres;
 use stanchion_testkit::Postgres as Server;
 
 use super::read::{
-    BUNDLES_OF, DUE, HELD, HELD_UNTIL, HISTORIES, LOCK_RESERVATIONS, LOCK_ROWS, LOCKED, MATCHING,
-    MOVEMENTS, NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, PRESENT_SKUS, REFERENCED, REQUESTS,
+    BUNDLES_OF, CURRENT_SKUS, DUE, HELD, HELD_UNTIL, HISTORIES, LOCK_RESERVATIONS, LOCK_ROWS,
+    LOCKED, MATCHING, MOVEMENTS, NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, REFERENCED, REQUESTS,
     RESERVATIONS, ROW, ROWS, ROWS_AFTER,
 };
 use super::take::{NOTE, TAKE};
@@ -62,7 +62,7 @@ fn statements() -> Vec<(&'static str, &'static str)> {
                 .leak(),
             "stock_pkey",
         ),
-        (PRESENT_SKUS, "former_skus_pkey"),
+        (CURRENT_SKUS, "former_skus_pkey"),
         (RESERVATIONS, "former_skus_pkey"),
         (LOCKED, "stock_pkey"),
         (ROW, "stock_pkey"),

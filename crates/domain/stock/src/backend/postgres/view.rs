@@ -1,14 +1,14 @@
-//! Reads everything that a decision needs, usually in one flight.
+//! Reads everything that a decision needs, usually in one pipeline.
 //!
 //! Some values matter only for certain rows, such as the default threshold for a SKU without a row. Waiting for the rows would keep them
 //! locked for another round trip, so we ask for everything that the batch is likely to need. Only histories, replays and orders of
-//! renamed products take further flights.
+//! renamed products take further pipelines.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
-use stanchion_store::postgres::{Executor, Flight, PgQuery, Responses, query, query_scalar};
+use stanchion_store::postgres::{Executor, PgQuery, Pipeline, Responses, query, query_scalar};
 use stanchion_store::query::Row;
 
 use super::contention::Contention;
@@ -40,12 +40,12 @@ impl ViewReader {
         }
     }
 
-    /// Reads the view of a batch behind the caller's statements in `flight`, and returns their responses too. The idempotency keys come
+    /// Reads the view of a batch behind the caller's statements in `pipeline`, and returns their responses too. The idempotency keys come
     /// last, because the locks of the rows and reservations protect them.
     pub(super) async fn read(
         &self,
         executor: &mut dyn Executor,
-        mut flight: Flight,
+        mut pipeline: Pipeline,
         batch: &Batch,
         lock: bool,
     ) -> Result<(View, Responses), StoreError> {
@@ -55,24 +55,24 @@ impl ViewReader {
         let wants_locations =
             batch.needs_locations(&[]) || self.uses_locations.load(Ordering::Relaxed);
 
-        let rows = flight.add(if lock {
+        let rows = pipeline.add(if lock {
             read::lock_rows(&skus, lock_timeout_ms(batch))
         } else {
             query(read::ROWS).bind(&skus)
         });
-        let clock = (!lock).then(|| flight.add(query(CLOCK)));
+        let clock = (!lock).then(|| pipeline.add(query(CLOCK)));
         let uncounted = self
             .uncounted
             .as_ref()
             .filter(|_| batch.needs_uncounted())
-            .map(|sql| flight.add(query_scalar::<String>(sql.clone()).bind(&skus)));
-        let locations = wants_locations.then(|| flight.add(all_locations()));
+            .map(|sql| pipeline.add(query_scalar::<String>(sql.clone()).bind(&skus)));
+        let locations = wants_locations.then(|| pipeline.add(all_locations()));
         let defaults = batch
             .needs_defaults(&[])
-            .then(|| flight.add(query(threshold::VALUE)));
-        let reservations = (!ids.is_empty()).then(|| flight.add(read::reservations(&ids, lock)));
-        let requests = (!keys.is_empty()).then(|| flight.add(read::requests(&keys)));
-        let mut responses = executor.send(flight).await?;
+            .then(|| pipeline.add(query(threshold::VALUE)));
+        let reservations = (!ids.is_empty()).then(|| pipeline.add(read::reservations(&ids, lock)));
+        let requests = (!keys.is_empty()).then(|| pipeline.add(read::requests(&keys)));
+        let mut responses = executor.send(pipeline).await?;
 
         let rows = responses.all(rows)?;
         let mut view = View {
@@ -117,7 +117,7 @@ impl ViewReader {
             let asked_at = Timestamp::from_datetime(row.try_get("asked_at")?);
             self.contention.record(asked_at, &view);
         }
-        view.reservations = read::with_present_skus(executor, found).await?;
+        view.reservations = read::with_current_skus(executor, found).await?;
         if let Some(requests) = requests {
             view.known = read::outcomes(executor, responses.all(requests)?).await?;
         }

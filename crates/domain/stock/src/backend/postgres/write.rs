@@ -6,7 +6,7 @@
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
 use stanchion_store::feed::{append_postgres, note_postgres};
-use stanchion_store::postgres::{Flight, PgQuery, query};
+use stanchion_store::postgres::{PgQuery, Pipeline, query};
 
 use super::column;
 use crate::backend::stored::{self, Stored};
@@ -33,11 +33,11 @@ type ChangedRow = (i64, StockRow);
 
 /// Returns the statements of a plan, in the order of their locks. The stock rows precede the movements, so that a concurrent writer causes
 /// a conflict and not a duplicate movement. `uncounted` is the statement that finds the uncounted ones among some SKUs.
-pub(super) fn flight(
+pub(super) fn pipeline(
     plan: &Plan,
     uncounted: Option<&str>,
     notes_changed_skus: bool,
-) -> Result<Flight, StoreError> {
+) -> Result<Pipeline, StoreError> {
     let mut statements = Vec::new();
     if let Some(sql) = uncounted.filter(|_| !plan.uncounted.is_empty()) {
         let skus = column(&plan.uncounted, String::clone);
@@ -84,14 +84,14 @@ pub(super) fn flight(
 
     // A name also covers the unnamed statements before it, whose time would otherwise be charged to the feed.
     let last = statements.pop().map(|last| last.named("stock_write"));
-    let mut flight = Flight::new();
+    let mut pipeline = Pipeline::new();
     for statement in statements.into_iter().chain(last) {
-        flight.add(statement);
+        pipeline.add(statement);
     }
     if !plan.changes.is_empty() {
-        flight.add(append_postgres(&plan.changes));
+        pipeline.add(append_postgres(&plan.changes));
     }
-    Ok(flight)
+    Ok(pipeline)
 }
 
 fn update_rows(plan: &Plan, rows: &[&ChangedRow]) -> PgQuery {
@@ -231,16 +231,16 @@ fn record_counts(plan: &Plan) -> PgQuery {
         }))
 }
 
-fn record_rename(former: &FormerSku) -> [PgQuery; 2] {
+fn record_rename(previous: &FormerSku) -> [PgQuery; 2] {
     [
         query(former_skus::ADD)
-            .bind(&former.sku)
-            .bind(former.epoch)
-            .bind(former.last_version),
+            .bind(&previous.sku)
+            .bind(previous.epoch)
+            .bind(previous.last_version),
         query(former_skus::REDIRECT)
-            .bind(&former.present_sku)
-            .bind(former.present_epoch)
-            .bind(&former.sku)
-            .bind(former.epoch),
+            .bind(&previous.present_sku)
+            .bind(previous.present_epoch)
+            .bind(&previous.sku)
+            .bind(previous.epoch),
     ]
 }

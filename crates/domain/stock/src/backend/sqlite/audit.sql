@@ -1,7 +1,7 @@
 -- Returns the broken invariants of the ledger as (breach, subject, detail), from one snapshot. The location '' stands for backorders.
 -- The tables are combined by sorting, because SQLite would compare each pair of rows in a FULL JOIN.
 WITH part AS NOT MATERIALIZED (
-    -- A line stands for itself if it has no components. An order has the present SKU of its product.
+    -- A line stands for itself if it has no components. An order has the current SKU of its product.
     SELECT r.id, r.state, r.created_at_us, part.value, coalesce((
         SELECT present_sku FROM stanchion_stock_former_skus WHERE sku = part.value ->> '$.sku' AND epoch = coalesce(part.value ->> '$.epoch', 0)
     ), part.value ->> '$.sku') AS sku

@@ -1,4 +1,4 @@
--- The `History` of the SKU ?1 with the epoch ?2 at the location ?3, including the product's former SKUs: one row for each `PastMovement`,
+-- The `History` of the SKU ?1 with the epoch ?2 at the location ?3, including the product's previous SKUs: one row for each `PastMovement`,
 -- or one without any. ?4 to ?7 describe its `Purpose`: `since`, `recorded_since`, `is_count` and `order`.
 WITH names AS NOT MATERIALIZED (
     SELECT ?1 AS sku, ?2 AS epoch, 9223372036854775807 AS last_version

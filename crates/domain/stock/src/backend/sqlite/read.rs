@@ -259,21 +259,21 @@ pub(super) fn scan(
     }
 }
 
-/// Gives an order the present SKUs of its products. It needs no statement for a cart.
+/// Gives an order the current SKUs of its products. It needs no statement for a cart.
 fn follow_renames(
     connection: &Connection,
     mut found: Reservation,
 ) -> Result<Reservation, StoreError> {
-    let sql = query::for_sqlite(former_skus::PRESENT);
-    let mut former = Vec::new();
+    let sql = query::for_sqlite(former_skus::CURRENT);
+    let mut previous = Vec::new();
     for sku in found.renamable() {
         let mut statement = connection.prepare_cached(sql)?;
         let names = statement.query_and_then([sku], |row| {
             former_skus::former_sku(&query::Row::Sqlite(row))
         })?;
-        former.extend(names.collect::<Result<Vec<_>, _>>()?);
+        previous.extend(names.collect::<Result<Vec<_>, _>>()?);
     }
-    found.follow_renames(&former);
+    found.follow_renames(&previous);
     Ok(found)
 }
 

@@ -15,7 +15,7 @@ const FAULTS = {
   "greedy-client": "One API key sends 600 concurrent product lookups.",
 };
 
-/** Starts the traffic again, with a fault that replaces the present one. @param {Schemas["DrillFault"]} fault */
+/** Starts the traffic again, with a fault that replaces the current one. @param {Schemas["DrillFault"]} fault */
 export const startDrill = (fault) => api.put("/v1/drill", { body: { fault } });
 
 /** Shows the running drill, with the buttons that start another. @param {View} view */

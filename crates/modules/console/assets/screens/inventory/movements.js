@@ -1,4 +1,4 @@
-// The ledger of one SKU, which continues under the former SKUs of its variant.
+// The ledger of one SKU, which continues under the previous SKUs of its variant.
 import { api } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { words } from "../../lib/format.js";
@@ -72,7 +72,7 @@ export function movementList(view, sku, locations) {
         reason ?? (id ? reservationLink(id) : "–"),
         reason && id && h("div", {}, reservationLink(id)),
         unappliedNote(movement),
-        name !== sku && h("div", { class: "muted" }, `Former SKU ${name}`),
+        name !== sku && h("div", { class: "muted" }, `Previous SKU ${name}`),
       ],
     },
     { title: "By", cell: ({ author_name }) => author_name ?? "–" },
@@ -108,12 +108,12 @@ export function movementList(view, sku, locations) {
 }
 
 /** Reads a page of a variant's history. Its cursor is the JSON of the SKUs that are left to read, each with its own cursor.
- * @param {string} present @param {string | undefined} position @param {AbortSignal} signal */
-async function loadHistory(present, position, signal) {
+ * @param {string} current @param {string | undefined} position @param {AbortSignal} signal */
+async function loadHistory(current, position, signal) {
   /** @type {{ sku: string, cursor?: string }[]} */
   const [{ sku, cursor }, ...rest] = position
     ? JSON.parse(position)
-    : [{ sku: present }];
+    : [{ sku: current }];
   const page = await api.get("/v1/stock/{sku}/movements", {
     path: { sku },
     query: { cursor, limit: 10 },
@@ -121,9 +121,9 @@ async function loadHistory(present, position, signal) {
   });
   if (page.next_cursor) rest.unshift({ sku, cursor: page.next_cursor });
   // A variant can get the same SKU twice. Each SKU is read back to its first movement, so once is enough.
-  for (const former of (sku === present && page.former_skus) || [])
-    if (former.sku !== present && !rest.some(({ sku }) => sku === former.sku))
-      rest.push(former);
+  for (const previous of (sku === current && page.former_skus) || [])
+    if (previous.sku !== current && !rest.some(({ sku }) => sku === previous.sku))
+      rest.push(previous);
   return {
     items: page.items.map((item) => ({ ...item, sku })),
     next_cursor: rest.length > 0 ? JSON.stringify(rest) : null,

@@ -10,7 +10,7 @@ import { ACTIONS, changeMany } from "./bulk.js";
 export function selection(filter, changed) {
   /** @type {Map<string, Job>} */
   const picked = new Map();
-  /** @type {Map<Job, HTMLInputElement>} The checkboxes of the present page. */
+  /** @type {Map<Job, HTMLInputElement>} The checkboxes of the current page. */
   let boxes = new Map();
   let [isAll, hasMorePages] = [false, false];
   const bar = h("div", {

@@ -175,7 +175,7 @@ export function lineList(lines, locations, { link } = {}) {
 /** @type {[label: string, url: string]} The list that the user has last seen, with its filters. */
 export let lastList = ["Orders", href(["orders"])];
 
-/** Makes the present view the one to which an order's pages lead back. @param {string} label */
+/** Makes the current view the one to which an order's pages lead back. @param {string} label */
 export function rememberList(label) {
   lastList = [label, location.hash];
 }

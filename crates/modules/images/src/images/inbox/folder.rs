@@ -13,7 +13,7 @@ use super::names::natural_order;
 pub(super) enum OldImage {
     Stays,
     Removed(Uuid),
-    /// It goes to the former place of another file with its bytes.
+    /// It goes to the previous place of another file with its bytes.
     Moved(Uuid, InboxPlace),
 }
 
@@ -26,7 +26,7 @@ pub(super) fn last_import(images: &[StoredImage], key: &str) -> Option<Uuid> {
 /// Returns the variant's files that have the same bytes, unless `key` has them already. It is a copy of those, or has been renamed.
 ///
 /// The files of other variants do not count. A lifecycle rule may have deleted them, and those variants must keep the image.
-pub(super) fn former_names(
+pub(super) fn previous_names(
     images: &[StoredImage],
     key: &str,
     variant: Uuid,
@@ -52,7 +52,7 @@ pub(super) fn links(images: &[StoredImage]) -> BTreeSet<(Uuid, Uuid)> {
     links
 }
 
-/// Stops sorting the present images if a client has moved any of them. Later files are sorted among themselves.
+/// Stops sorting the current images if a client has moved any of them. Later files are sorted among themselves.
 pub(super) fn keep_chosen_order(images: &mut [StoredImage]) {
     let was_moved = |image: &StoredImage| {
         let sorted = image.inbox.sorted_position;
@@ -78,28 +78,28 @@ pub(super) fn overwrite(
         return (OldImage::Stays, None);
     };
     let origin = &mut image.inbox;
-    let present = InboxPlace {
+    let current = InboxPlace {
         alt: image.alt.clone(),
         position: image.position,
         is_sorted: origin.sorted_position.is_some(),
     };
     origin.files.remove(key);
-    let former = origin.displaced.remove(key);
+    let previous = origin.displaced.remove(key);
     if origin.is_upload {
-        return (OldImage::Stays, former);
+        return (OldImage::Stays, previous);
     }
     if origin.files.is_empty() {
-        return (OldImage::Removed(image.id), former.or(Some(present)));
+        return (OldImage::Removed(image.id), previous.or(Some(current)));
     }
     // The image belongs to the next file only if this one has owned it, and no plain copy is left.
-    if former.is_none()
+    if previous.is_none()
         && origin.files.len() == origin.displaced.len()
         && let Some((_, place)) = origin.displaced.pop_first()
     {
         origin.sorted_position = place.is_sorted.then_some(place.position);
-        return (OldImage::Moved(image.id, place), Some(present));
+        return (OldImage::Moved(image.id, place), Some(current));
     }
-    (OldImage::Stays, former)
+    (OldImage::Stays, previous)
 }
 
 /// Lets the sorted images exchange their positions, so that all other images keep theirs.

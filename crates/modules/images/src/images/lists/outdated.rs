@@ -22,7 +22,7 @@ pub fn is_same_file(source: &str, other: &str) -> bool {
     source.get(..FILE_CHARS) == other.get(..FILE_CHARS)
 }
 
-/// An image that an earlier list has added, and that the present one lacks.
+/// An image that an earlier list has added, and that the current one lacks.
 pub(super) struct Outdated {
     pub(super) image: Uuid,
     pub(super) source: String,

@@ -86,14 +86,14 @@ pub(crate) enum CountReason {
     /// The SKU is a bundle, which has no stock of its own.
     Bundle,
     /// The location does not have the `expected` units.
-    Conflict(PresentStock),
+    Conflict(CurrentStock),
     /// Another client of the database has locked the variant or its stock.
     Locked,
 }
 
 /// Current stock that differs from a count's expected quantity.
 #[derive(Serialize, ToSchema)]
-pub(crate) struct PresentStock {
+pub(crate) struct CurrentStock {
     /// Units on hand.
     on_hand: i64,
 }
@@ -258,7 +258,7 @@ impl Counting {
             }
             Counted::Conflict(row) => {
                 let on_hand = row.on_hand_at(count.location());
-                return Err(CountReason::Conflict(PresentStock { on_hand }));
+                return Err(CountReason::Conflict(CurrentStock { on_hand }));
             }
             Counted::Refused(refusal) => {
                 return Err(match refusal {

@@ -83,11 +83,11 @@ pub(crate) async fn list_movements(
                 .all(|balance| balance.version < item.version)
         });
     }
-    let mut former = Vec::new();
+    let mut previous = Vec::new();
     if page.next.is_none() {
-        former = stock.former_skus(&sku).await.map_err(to_problem)?;
+        previous = stock.former_skus(&sku).await.map_err(to_problem)?;
     }
-    let former_skus = former.into_iter().map(|name| FormerSku {
+    let former_skus = previous.into_iter().map(|name| FormerSku {
         sku: name.sku,
         cursor: (name.last_version + 1).to_string(),
     });

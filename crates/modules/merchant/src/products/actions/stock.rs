@@ -31,7 +31,7 @@ const REASON: &str = "undo";
 /// The state to which an undo takes one SKU.
 struct Reversal {
     wanted: StockValues,
-    /// The differences to the present state.
+    /// The differences to the current state.
     effect: Vec<FieldDiff>,
     /// The settings that stay, because they were changed again.
     kept: Vec<String>,
@@ -206,8 +206,8 @@ impl Products {
 fn decide(undo: &StockUndo, row: &StockRow, later: LaterMovements) -> Decision {
     check_revertible(undo, row, later)?;
     let fields = &undo.change.fields;
-    let present = StockValues::of(row);
-    let mut wanted = present.clone();
+    let current = StockValues::of(row);
+    let mut wanted = current.clone();
     let mut falls_short = false;
     for (location, delta) in differences(fields) {
         let units = row.on_hand_at(location) - delta;
@@ -235,7 +235,7 @@ fn decide(undo: &StockUndo, row: &StockRow, later: LaterMovements) -> Decision {
         }
     }
     Ok(Reversal {
-        effect: present.compare(&wanted, &row.sku),
+        effect: current.compare(&wanted, &row.sku),
         has_units: wanted.has_units() || row.reserved > 0,
         wanted,
         kept,

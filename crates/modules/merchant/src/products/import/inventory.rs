@@ -322,7 +322,7 @@ impl<'a> InventoryImport<'a> {
                 });
             match page.items.last() {
                 Some(oldest) if !has_moved => before = oldest.version,
-                // Movements under a former SKU, and those that the retention has removed, may have been shipments too.
+                // Movements under a previous SKU, and those that the retention has removed, may have been shipments too.
                 _ => return Ok(true),
             }
         }

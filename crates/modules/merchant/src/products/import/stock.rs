@@ -247,7 +247,7 @@ fn chunks_of_whole_skus(mut counts: &[Count]) -> Vec<&[Count]> {
     chunks
 }
 
-/// Returns the count for the former SKU of a renamed variant whose new option divides its units among several. It keeps only its part.
+/// Returns the count for the previous SKU of a renamed variant whose new option divides its units among several. It keeps only its part.
 fn divided_count(
     variant: &VariantWrite,
     stock: &StatedStock,
@@ -306,8 +306,8 @@ fn new_limit(stock: &StatedStock, row: Option<&StockRow>) -> Option<Configure> {
     if row.is_some_and(|row| row.preorder) {
         return None;
     }
-    let present = row.and_then(|row| row.has_backorder_limit.then_some(row.backorder_limit));
-    let backorder_limit = match (stock.backorders?, present) {
+    let current_limit = row.and_then(|row| row.has_backorder_limit.then_some(row.backorder_limit));
+    let backorder_limit = match (stock.backorders?, current_limit) {
         (true, None) => Some(BACKORDER_LIMIT),
         (false, Some(BACKORDER_LIMIT)) => None,
         _ => return None,

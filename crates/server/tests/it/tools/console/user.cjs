@@ -275,7 +275,7 @@ class User {
     );
   }
 
-  /** Checks the present view: no injected markup, no serious finding of axe in either theme, and no sideways scrolling on a phone. */
+  /** Checks the current view: no injected markup, no serious finding of axe in either theme, and no sideways scrolling on a phone. */
   async audit() {
     const { page } = this;
     await this.settle();

@@ -490,7 +490,7 @@ function marketCells(variant, { key, decimals }) {
   }).map(([kind, text]) => [inMarket(kind, key), text]);
 }
 
-/** A copy would keep the original's prices abroad, unseen, when it gets a new price at home. It only stays out of the same markets.
+/** A copy would keep the original's prices abroad, unseen, when it gets a new price in the base currency. It only stays out of the same markets.
  * @param {Variant} variant @returns {Variant} */
 const withoutMarketPrices = (variant) => ({
   ...variant,

@@ -189,7 +189,7 @@ export const actions = (tree) => [
   {
     title: "Add to category",
     label: changeProducts,
-    hint: "The products also stay in their present categories.",
+    hint: "The products also stay in their current categories.",
     controls: () => categoryField(tree, "Add to"),
     operation: ({ category }) => ({ type: "add_category", category }),
   },

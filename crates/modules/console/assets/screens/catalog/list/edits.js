@@ -79,10 +79,10 @@ async function writeUnits(edit) {
   };
   if (!edit.sent || JSON.stringify(edit.sent) !== JSON.stringify(count))
     edit.sent = count;
-  const present = await writeCount(edit.sent);
-  if (present === undefined) return;
-  edit.units = present;
-  const detail = `The stock has changed from ${number(units)} to ${number(present)} in the meantime. Check your quantity, and save again.`;
+  const currentUnits = await writeCount(edit.sent);
+  if (currentUnits === undefined) return;
+  edit.units = currentUnits;
+  const detail = `The stock has changed from ${number(units)} to ${number(currentUnits)} in the meantime. Check your quantity, and save again.`;
   throw new Problem(409, { detail });
 }
 

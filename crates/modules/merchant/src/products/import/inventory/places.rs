@@ -48,16 +48,16 @@ impl Places {
         else {
             return Ok(places);
         };
-        let present = names
+        let current = names
             .iter()
             .find(|name| places.is_named(&places.locations[at], name));
         let listed = |wanted: &str| names.iter().find(|name| is_same(name, wanted));
-        match (default_name, present) {
-            (None, _) => places.knows_default = present.is_some(),
+        match (default_name, current) {
+            (None, _) => places.knows_default = current.is_some(),
             (Some(wanted), _) if places.is_named(&places.locations[at], &wanted) => {}
-            (Some(_), Some(present)) => {
+            (Some(_), Some(current)) => {
                 return Err(ImportFailure::Options(format!(
-                    "the default location is already {present:?}: leave out the default location option"
+                    "the default location is already {current:?}: leave out the default location option"
                 )));
             }
             (Some(wanted), None) => {

@@ -39,7 +39,7 @@ async function openAbroad(user) {
   return shirt;
 }
 
-/** Returns the price of each variant that is for sale in a market, or at home. */
+/** Returns the price of each variant that is for sale in a market, or in the base currency. */
 async function prices(user, market) {
   const response = await fetch(
     `${user.base}/v1/products/shirt${market ? `?market=${market}` : ""}`,

@@ -479,7 +479,7 @@ async function followRename(user) {
   const { product } = await user.api("GET", "/v1/stock/MUG-1");
   await user.api("PATCH", `/v1/products/${product.id}`, { sku: "MUG-2" });
   await user.open("inventory/stock/MUG-2");
-  await user.row(/Received.*Former SKU MUG-1.*\+50/).waitFor();
+  await user.row(/Received.*Previous SKU MUG-1.*\+50/).waitFor();
 }
 
 exports.inventory = async (user) => {

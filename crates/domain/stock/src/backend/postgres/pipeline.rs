@@ -1,8 +1,8 @@
-//! Reads of the stock that can share a flight with the statements of other crates. Only Stanchion's own modules use them.
+//! Reads of the stock that can share a pipeline with the statements of other crates. Only Stanchion's own modules use them.
 
 use stanchion_kernel::Uuid;
 use stanchion_store::idempotency::IdempotencyKey;
-use stanchion_store::postgres::{Flight, PgQuery, Responses, Slot, query};
+use stanchion_store::postgres::{PgQuery, Pipeline, Responses, Slot, query};
 use stanchion_store::{Barrier, Postgres, Store, StoreError};
 
 use super::read::{self, FoundReservation};
@@ -49,13 +49,13 @@ pub struct Lookup<'a> {
 }
 
 impl<'a> Lookup<'a> {
-    /// Adds the statements to a flight.
+    /// Adds the statements to a pipeline.
     ///
     /// # Errors
     /// [`StockError::Invalid`] for an invalid idempotency key.
     pub fn start(
         store: &Store,
-        flight: &mut Flight,
+        pipeline: &mut Pipeline,
         keys: &'a [IdempotencyKey],
         ids: &[Uuid],
     ) -> Result<Self, StockError> {
@@ -65,9 +65,9 @@ impl<'a> Lookup<'a> {
             keys,
             barrier: store.barrier(),
             requests: (!keys.is_empty())
-                .then(|| flight.add(read::requests(&wanted).named("stock_view"))),
+                .then(|| pipeline.add(read::requests(&wanted).named("stock_view"))),
             reservations: (!ids.is_empty())
-                .then(|| flight.add(read::reservations(ids, false).named("stock_reservation"))),
+                .then(|| pipeline.add(read::reservations(ids, false).named("stock_reservation"))),
         })
     }
 
@@ -87,7 +87,7 @@ impl<'a> Lookup<'a> {
             None => Vec::new(),
         };
         let reservations = match self.reservations {
-            Some(slot) => read::with_present_skus(&mut pool, responses.all(slot)?).await?,
+            Some(slot) => read::with_current_skus(&mut pool, responses.all(slot)?).await?,
             None => Vec::new(),
         };
         if !known.is_empty() {

@@ -1,4 +1,4 @@
-//! Faults in the middle of a flight. After each one, the write is whole or absent, its caller was told the truth, and the next user of
+//! Faults in the middle of a pipeline. After each one, the write is whole or absent, its caller was told the truth, and the next user of
 //! the connection gets only its own responses.
 
 use std::cell::{Cell, RefCell};
@@ -6,8 +6,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use stanchion_store::postgres::{
-    Connection, Executor as _, Flight, InTransaction as _, PgQuery, PgTransaction, query, query_as,
-    query_scalar, script,
+    Connection, Executor as _, InTransaction as _, PgQuery, PgTransaction, Pipeline, query,
+    query_as, query_scalar, script,
 };
 use stanchion_store::{Postgres, StoreConfig, StoreError};
 use stanchion_testkit::{
@@ -277,10 +277,10 @@ enum Interruption {
 }
 
 async fn read_twice(postgres: &Postgres, call: Call) -> Result<(), StoreError> {
-    let mut flight = Flight::new();
-    let first = flight.add(call.read(1));
-    let second = flight.add(call.read(-1));
-    let mut responses = postgres.pool().send(flight).await?;
+    let mut pipeline = Pipeline::new();
+    let first = pipeline.add(call.read(1));
+    let second = pipeline.add(call.read(-1));
+    let mut responses = postgres.pool().send(pipeline).await?;
     assert_eq!(responses.all(first)?, [call.id]);
     assert_eq!(responses.all(second)?, [-call.id]);
     Ok(())
@@ -300,15 +300,15 @@ async fn a_fault_in_any_statement_fails_the_commit_with_its_own_error(fixture: &
             for faulty in 1..=PARTS {
                 let call = fixture.prepare_call(Shape::Transaction, is_warm).await;
                 let tx = fixture.begin(call).await.unwrap();
-                let mut flight = Flight::new();
+                let mut pipeline = Pipeline::new();
                 for part in 1..=PARTS {
                     let fault = if part == faulty { fault } else { "" };
                     if fault == "timeout" {
-                        flight.add(script("SET LOCAL statement_timeout = 20"));
+                        pipeline.add(script("SET LOCAL statement_timeout = 20"));
                     }
-                    flight.add(call.insert(part, fault));
+                    pipeline.add(call.insert(part, fault));
                 }
-                match (fault, tx.commit_with(flight).await.unwrap_err()) {
+                match (fault, tx.commit_with(pipeline).await.unwrap_err()) {
                     ("error", StoreError::Database(reason)) => assert_contains(&reason, "injected"),
                     ("timeout", StoreError::StatementTimeout)
                     | ("no row", StoreError::Conflict(_))
@@ -413,21 +413,21 @@ async fn a_savepoint_does_not_hide_the_error_of_an_earlier_statement(fixture: &F
     fixture.expect_stored(call, Some(false));
 }
 
-async fn a_flight_can_exceed_the_statement_cache_and_the_socket_buffers(fixture: &Fixture) {
+async fn a_pipeline_can_exceed_the_statement_cache_and_the_socket_buffers(fixture: &Fixture) {
     let padding = "x".repeat(20_000);
     let call = fixture.new_call(false);
     let tx = fixture.begin(call).await.unwrap();
-    let mut flight = Flight::new();
+    let mut pipeline = Pipeline::new();
     let slots: Vec<_> = (0..600)
-        .map(|n| flight.add(query_as::<(i32, String)>(format!("SELECT {n}, $1")).bind(&padding)))
+        .map(|n| pipeline.add(query_as::<(i32, String)>(format!("SELECT {n}, $1")).bind(&padding)))
         .collect();
     for part in 1..=PARTS {
-        flight.add(call.insert(part, ""));
+        pipeline.add(call.insert(part, ""));
     }
-    let prepared = flight.add(query_scalar::<i64>(
+    let prepared = pipeline.add(query_scalar::<i64>(
         "SELECT count(*) FROM pg_prepared_statements",
     ));
-    let mut responses = tx.commit_with(flight).await.unwrap();
+    let mut responses = tx.commit_with(pipeline).await.unwrap();
     for (n, slot) in (0..).zip(slots) {
         assert_eq!(responses.one(slot).unwrap().0, n);
     }
@@ -469,8 +469,8 @@ async fn a_cold_connection_needs_no_further_round_trip(fixture: &Fixture) {
     let exchanges = fixture.proxy.take_exchanges();
     let write = exchanges
         .iter()
-        .find(|exchange| exchange.flights.concat().concat().contains("INSERT"));
-    let statements: Vec<_> = write.unwrap().flights.iter().map(Vec::len).collect();
+        .find(|exchange| exchange.pipelines.concat().concat().contains("INSERT"));
+    let statements: Vec<_> = write.unwrap().pipelines.iter().map(Vec::len).collect();
     assert_eq!(statements, [2, 4], "{exchanges:#?}");
 }
 
@@ -509,7 +509,7 @@ with_and_without_a_pooler! {
     a_commit_after_an_error_that_nobody_waited_for_fails
     a_savepoint_undoes_only_its_own_statements
     a_savepoint_does_not_hide_the_error_of_an_earlier_statement
-    a_flight_can_exceed_the_statement_cache_and_the_socket_buffers
+    a_pipeline_can_exceed_the_statement_cache_and_the_socket_buffers
     prepared_statements_recover_from_a_migration
     a_cold_connection_needs_no_further_round_trip
 }

@@ -11,36 +11,36 @@ use crate::StoreError;
 /// Statements that are sent together, and cost one round trip.
 ///
 /// The server runs them in order, each with a snapshot of its own. So a statement behind a lock sees what was committed during the wait.
-/// The first error fails the flight. Several statements that write need a transaction, because each would otherwise commit alone.
+/// The first error fails the pipeline. Several statements that write need a transaction, because each would otherwise commit alone.
 #[derive(Debug, Default)]
-#[must_use = "a flight does nothing unless it is sent"]
-pub struct Flight(pub(super) Vec<Arc<Request>>);
+#[must_use = "a pipeline does nothing unless it is sent"]
+pub struct Pipeline(pub(super) Vec<Arc<Request>>);
 
-/// The place of a statement's rows among the [`Responses`] to its flight.
+/// The place of a statement's rows among the [`Responses`] to its pipeline.
 #[derive(Debug)]
 pub struct Slot<T = PgRow> {
     index: usize,
     convert: fn(PgRow) -> Result<T, StoreError>,
 }
 
-/// The results of a flight. Its methods take only the slots of that flight, and fail if a row cannot be converted.
+/// The results of a pipeline. Its methods take only the slots of that pipeline, and fail if a row cannot be converted.
 #[derive(Debug, Default)]
 pub struct Responses(pub(super) Vec<Response>);
 
 /// A pool, a connection or a transaction.
 pub trait Executor: Send {
-    /// Sends a flight, and waits for all responses. If the future is dropped, the statements can still run.
-    fn send(&mut self, flight: Flight) -> BoxFuture<'_, Result<Responses, PgError>>;
+    /// Sends a pipeline, and waits for all responses. If the future is dropped, the statements can still run.
+    fn send(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<Responses, PgError>>;
 }
 
 impl<E: Executor + ?Sized> Executor for &mut E {
-    fn send(&mut self, flight: Flight) -> BoxFuture<'_, Result<Responses, PgError>> {
-        (**self).send(flight)
+    fn send(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<Responses, PgError>> {
+        (**self).send(pipeline)
     }
 }
 
-impl Flight {
-    /// Creates an empty flight.
+impl Pipeline {
+    /// Creates an empty pipeline.
     pub fn new() -> Self {
         Self::default()
     }
@@ -60,7 +60,7 @@ impl Flight {
     }
 }
 
-impl<T> From<PgQuery<T>> for Flight {
+impl<T> From<PgQuery<T>> for Pipeline {
     fn from(query: PgQuery<T>) -> Self {
         Self(vec![query.request.into()])
     }
