@@ -33,7 +33,7 @@ pub use queue::{
     Batch, Claim, CompletionReport, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Throttled,
     Verdict,
 };
-pub use sqlite::{admit_offline, cancel_offline};
+pub use sqlite::cancel_offline;
 
 /// Tables of this crate. They require those of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -74,6 +74,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "lost_keys",
             sql: include_str!("../migrations/sqlite/0007_lost_keys.sql"),
         },
+        Migration {
+            version: 8,
+            name: "free_slots",
+            sql: include_str!("../migrations/sqlite/0008_free_slots.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -110,6 +115,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 7,
             name: "lost_keys",
             sql: include_str!("../migrations/postgres/0007_lost_keys.sql"),
+        },
+        Migration {
+            version: 8,
+            name: "free_slots",
+            sql: include_str!("../migrations/postgres/0008_free_slots.sql"),
         },
     ],
 };

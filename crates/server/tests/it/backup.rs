@@ -3,6 +3,7 @@
 mod interrupted;
 mod quotas;
 mod recovery;
+mod rollback;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

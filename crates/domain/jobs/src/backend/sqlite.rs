@@ -9,7 +9,6 @@ mod settle;
 #[cfg(test)]
 mod tests;
 
-pub use admission::admit_offline;
 pub use settle::cancel as cancel_offline;
 
 use std::collections::BTreeSet;
@@ -20,7 +19,6 @@ use async_trait::async_trait;
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_store::{Listener, Sqlite, Store, StoreError, Transaction};
-use tokio::sync::Mutex;
 
 use super::ending::needs_hint;
 use super::{
@@ -48,8 +46,6 @@ pub(super) struct SqliteJobs {
     store: Store,
     sqlite: Sqlite,
     clock: Clock,
-    /// The last concurrency key whose line a sweep has checked.
-    sweep_cursor: Mutex<admission::Key>,
 }
 
 impl SqliteJobs {
@@ -58,7 +54,6 @@ impl SqliteJobs {
             clock: store.clock().clone(),
             store,
             sqlite,
-            sweep_cursor: Mutex::default(),
         }
     }
 
@@ -250,12 +245,8 @@ impl JobStore for SqliteJobs {
     async fn sweep(&self, limit: u32) -> Result<u64, StoreError> {
         // There is rarely anything to do, and a read does not wait for the writer.
         let now = self.clock.now();
-        let mut cursor = self.sweep_cursor.lock().await;
-        let after = cursor.clone();
-        let read =
-            move |connection: &Connection| admission::keys_to_sweep(connection, now, after, limit);
-        let (keys, next) = self.sqlite.read("jobs_sweep", read).await?;
-        *cursor = next;
+        let read = move |connection: &Connection| admission::requested_keys(connection, now, limit);
+        let keys = self.sqlite.read("jobs_sweep", read).await?;
         if keys.is_empty() {
             return Ok(0);
         }

@@ -1,80 +1,78 @@
-//! Concurrency keys beside release 0.2, which does not know them.
+//! Migrations, and the rows that a rollback to release 0.2 has left of jobs with concurrency keys.
 
 use std::time::Duration;
 
-use stanchion_jobs::backend::admit_offline;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Concurrency, MIGRATIONS, RunAt};
 use stanchion_store::Migrations;
 use stanchion_testkit::Postgres;
 
 use crate::databases;
-use crate::worker::alone::{claim, holder};
-use crate::worker::bench::{enqueue_with, queue, row};
+use crate::worker::bench::{enqueue_with, queue};
 
-/// Ends the first of two jobs with `delete`, which knows nothing of keys.
-async fn assert_admits_the_successor(subject: Subject, delete: impl AsyncFnOnce()) {
-    let mut ids = Vec::new();
-    for what in ["first", "second"] {
-        ids.push(
-            enqueue_with(&subject, what, |job| {
-                job.concurrency = Concurrency::new("a", 1).ok();
-            })
-            .await,
-        );
-    }
-    let claim = async || {
-        let request = claim(holder(&subject, Duration::from_mins(9)), 9);
-        let claimed = subject.backend.claim(request).await.unwrap();
-        claimed.iter().map(|job| job.fence.job).collect::<Vec<_>>()
-    };
-    assert_eq!(claim().await, ids[..1]);
-    delete().await;
-    subject.backend.sweep(9).await.unwrap();
-    assert_eq!(claim().await, ids[1..]);
-}
-
-#[tokio::test]
-async fn sweeps_reach_every_line_that_an_old_server_has_left_on_sqlite() {
-    let (subject, file) = databases::sqlite().await;
-    for name in ["a", "b"] {
-        for key in ["1", "1", "2", "2", "3", "3"] {
+/// Enqueues jobs whose concurrency keys say what an old release then does to them. `roll_back` ends
+/// the jobs that have the slots of `all` and `delayed`, and one of those of `some`.
+async fn assert_free_slots_are_filled(subject: Subject, roll_back: impl AsyncFnOnce()) {
+    let tomorrow = RunAt::After(Duration::from_hours(24));
+    for (name, key, max, run_at) in [
+        ("a", "all", 2, &[RunAt::Now; 5][..]),
+        ("b", "some", 2, &[RunAt::Now; 4]),
+        ("c", "none", 2, &[RunAt::Now; 3]),
+        ("d", "delayed", 1, &[RunAt::Now, tomorrow]),
+    ] {
+        for run_at in run_at {
             enqueue_with(&subject, "copy", |job| {
                 job.queue = queue(name);
-                job.concurrency = Concurrency::new(key, 1).ok();
+                job.run_at = *run_at;
+                job.concurrency = Concurrency::new(key, max).ok();
             })
             .await;
         }
     }
-    file.execute("DELETE FROM stanchion_jobs_jobs WHERE run_at_us = concurrency_since_us AND concurrency_key <> '1'");
-    for _ in 0..3 {
-        subject.backend.sweep(2).await.unwrap();
-    }
-    let depths = subject.backend.depth(9).await.unwrap();
-    let counts: Vec<_> = depths
-        .iter()
-        .map(|depth| (depth.backlog, depth.blocked))
-        .collect();
-    assert_eq!(counts, [(3, 1), (3, 1)]);
+    let counts = async || {
+        let depths = subject.backend.depth(9).await.unwrap();
+        let counts = depths.iter().map(|depth| (depth.backlog, depth.blocked));
+        counts.collect::<Vec<_>>()
+    };
+    roll_back().await;
+    assert_eq!(subject.backend.sweep(9).await.unwrap(), 0);
+    assert_eq!(counts().await, [(0, 3), (1, 2), (2, 1), (0, 0)]);
+
+    subject.store.migrate(&databases::MIGRATIONS).await.unwrap();
+    assert_eq!(subject.backend.sweep(9).await.unwrap(), 3);
+    assert_eq!(counts().await, [(2, 1), (2, 1), (2, 1), (0, 0)]);
 }
 
 #[tokio::test]
-async fn a_job_that_an_old_server_ends_frees_its_place_on_sqlite() {
+async fn a_migration_fills_the_slots_that_a_rollback_has_left_free_on_sqlite() {
     let (subject, file) = databases::sqlite().await;
-    let delete = async || file.execute("DELETE FROM stanchion_jobs_jobs WHERE state = 'running'");
-    assert_admits_the_successor(subject, delete).await;
+    let roll_back = async || {
+        file.execute(
+            "DELETE FROM stanchion_jobs_jobs
+            WHERE run_at_us = concurrency_since_us AND concurrency_key IN ('all', 'delayed') OR id = (
+                SELECT id FROM stanchion_jobs_jobs WHERE concurrency_key = 'some' ORDER BY run_at_us LIMIT 1
+            );
+            DELETE FROM stanchion_jobs_migrations WHERE version = 8",
+        );
+    };
+    assert_free_slots_are_filled(subject, roll_back).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn a_job_that_an_old_server_ends_frees_its_place_on_postgres() {
+async fn a_migration_fills_the_slots_that_a_rollback_has_left_free_on_postgres() {
     let (subject, database) = databases::postgres().await;
-    let delete = async || {
-        database
-            .psql("DELETE FROM stanchion_jobs.jobs WHERE state = 'running'")
-            .await;
+    let roll_back = async || {
+        // The rows come from SQLite, where no trigger admits the next job.
+        let sql = "ALTER TABLE stanchion_jobs.jobs DISABLE TRIGGER pass_on_places;
+            DELETE FROM stanchion_jobs.jobs
+            WHERE run_at = concurrency_since AND concurrency_key IN ('all', 'delayed') OR id = (
+                SELECT id FROM stanchion_jobs.jobs WHERE concurrency_key = 'some' ORDER BY run_at LIMIT 1
+            );
+            DELETE FROM stanchion_jobs.migrations WHERE version = 8";
+        database.psql(sql).await;
     };
-    assert_admits_the_successor(subject, delete).await;
+    assert_free_slots_are_filled(subject, roll_back).await;
 }
 
 #[tokio::test]
@@ -116,7 +114,8 @@ async fn the_migration_keeps_the_grants_on_enqueue_and_what_depends_on_it() {
     assert_eq!(jobs.trim(), "3");
 }
 
-/// Enqueues two jobs of one key and a delayed one. `restore` drops their keys and repeats the last migration.
+/// Enqueues two jobs of one key and a delayed one. `restore` leaves them as a restore by 0.2
+/// left the jobs of 0.3, and repeats the migration that repairs them.
 async fn assert_become_plain_jobs(subject: Subject, restore: impl AsyncFnOnce()) {
     for run_at in [
         RunAt::Now,
@@ -139,7 +138,8 @@ async fn jobs_whose_keys_an_old_restore_has_dropped_run_in_time_on_sqlite() {
     let (subject, file) = databases::sqlite().await;
     let restore = async || {
         file.execute(
-            "UPDATE stanchion_jobs_jobs SET concurrency_key = NULL, concurrency_since_us = NULL",
+            "UPDATE stanchion_jobs_jobs
+            SET renewed_at_us = concurrency_since_us, concurrency_key = NULL, concurrency_since_us = NULL",
         );
         file.execute(MIGRATIONS.sqlite[6].sql);
     };
@@ -151,27 +151,12 @@ async fn jobs_whose_keys_an_old_restore_has_dropped_run_in_time_on_sqlite() {
 async fn jobs_whose_keys_an_old_restore_has_dropped_run_in_time_on_postgres() {
     let (subject, database) = databases::postgres().await;
     let restore = async || {
-        let migration = MIGRATIONS.postgres[6].sql;
-        database.psql(&format!("UPDATE stanchion_jobs.jobs SET concurrency_key = NULL, concurrency_since = NULL; {migration}")).await;
+        let drop_keys = "UPDATE stanchion_jobs.jobs
+            SET renewed_at = concurrency_since, concurrency_key = NULL, concurrency_since = NULL";
+        database.psql(drop_keys).await;
+        database.psql(MIGRATIONS.postgres[6].sql).await;
     };
     assert_become_plain_jobs(subject, restore).await;
-}
-
-#[tokio::test]
-async fn a_line_that_an_old_server_has_left_is_admitted_in_a_backup() {
-    let (subject, file) = databases::sqlite().await;
-    let mut ids = Vec::new();
-    for what in ["first", "second"] {
-        ids.push(
-            enqueue_with(&subject, what, |job| {
-                job.concurrency = Concurrency::new("a", 1).ok();
-            })
-            .await,
-        );
-    }
-    file.execute("DELETE FROM stanchion_jobs_jobs WHERE run_at_us = concurrency_since_us");
-    admit_offline(&file.connect(), subject.backend.now().await.unwrap()).unwrap();
-    assert!(!row(&subject, ids[1]).await.blocked);
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use rusqlite::Connection;
 use serde::Serialize;
 use stanchion_guard::{Action, Entry, Origin};
 use stanchion_images::RenderImage;
-use stanchion_jobs::backend::{admit_offline, cancel_offline};
+use stanchion_jobs::backend::cancel_offline;
 use stanchion_jobs::{Job as _, JobId};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
@@ -103,7 +103,6 @@ pub(super) fn list_and_end(
             End::Actions => _ = file.execute(CANCEL_ACTIONS, [AUTHOR])?,
         }
     }
-    admit_offline(file, now)?;
     Ok(all)
 }
 

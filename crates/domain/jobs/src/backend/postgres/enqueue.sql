@@ -1,5 +1,5 @@
 -- A job whose time is in the past is due now, because claims only read newer positions.
--- A job with a concurrency key starts without a place. `0007_lost_keys.sql` explains its `renewed_at`.
+-- A job with a concurrency key starts without a place.
 -- A unique job is enqueued if its key is free. Of two jobs in one call, the first takes the key. Keys are locked in their order.
 WITH given AS (
     SELECT g.*, greatest(statement_timestamp(), run_at, statement_timestamp() + delay_us * interval '1 microsecond') AS due_at
@@ -30,14 +30,13 @@ WITH given AS (
 INSERT INTO stanchion_jobs.jobs (
     id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, traceparent, unique_key, unique_scope, published_at, producer, created_at, run_at,
-    concurrency_key, concurrency_max, concurrency_since, renewed_at
+    concurrency_key, concurrency_max, concurrency_since
 )
 SELECT
     id, queue, kind, priority, 'waiting', args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, traceparent, unique_key, unique_scope, published_at, producer, statement_timestamp(),
     CASE WHEN concurrency_key IS NULL THEN due_at ELSE '3000-01-01Z' END,
-    concurrency_key, concurrency_max, CASE WHEN concurrency_key IS NOT NULL THEN due_at END,
-    CASE WHEN concurrency_key IS NOT NULL THEN due_at END
+    concurrency_key, concurrency_max, CASE WHEN concurrency_key IS NOT NULL THEN due_at END
 FROM given
 WHERE unique_key IS NULL OR id IN (SELECT job FROM taken) --? unique
 WHERE id IN (SELECT job FROM spares) --? spare

@@ -1,7 +1,7 @@
 -- A subquery hides the queues of `within` from the planner, which would otherwise read the whole table for those that look rare.
 SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, failures, lost_leases, alone, cancel_requested, percent, progress, traceparent,
-    worker, created_at, CASE WHEN run_at = '3000-01-01Z' THEN coalesce(concurrency_since, run_at) ELSE run_at END, started_at,
+    worker, created_at, CASE WHEN run_at = '3000-01-01Z' THEN concurrency_since ELSE run_at END, started_at,
     leased_until, NULL::timestamptz AS finished_at, NULL::text AS reason, NULL::text AS message, attempts::text AS attempts, producer,
     NULL::text AS result, concurrency_key, concurrency_max, blocked, (
         SELECT holder.id FROM stanchion_jobs.jobs AS holder

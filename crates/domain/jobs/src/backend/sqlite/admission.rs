@@ -10,8 +10,6 @@ use crate::model::JobId;
 
 pub(super) const PLACES: &str = include_str!("places.sql");
 pub(super) const LINE: &str = include_str!("line.sql");
-pub(super) const NEXT_KEY: &str = include_str!("next_key.sql");
-const STRANDED: &str = include_str!("stranded.sql");
 pub(super) const ADMIT: &str =
     "UPDATE stanchion_jobs_jobs SET run_at_us = ?2, concurrency_since_us = ?2 WHERE id = ?1";
 pub(super) const KEY: &str = "SELECT queue, concurrency_key FROM stanchion_jobs_jobs WHERE id = ?1 AND concurrency_key IS NOT NULL";
@@ -21,9 +19,6 @@ pub(super) const DELETE_REQUESTS: &str =
     "DELETE FROM stanchion_jobs_admission_requests WHERE queue = ?1 AND key = ?2";
 pub(super) const DUE_REQUESTS: &str = "SELECT queue, key FROM stanchion_jobs_admission_requests
     WHERE due_at_us <= ?1 ORDER BY due_at_us LIMIT ?2";
-
-/// Number of lines that one sweep checks, which takes a few milliseconds.
-const LINES_PER_SWEEP: usize = 250;
 
 /// A queue and a concurrency key.
 pub(super) type Key = (String, String);
@@ -100,45 +95,13 @@ pub(super) fn admit_key_of(
     Ok(())
 }
 
-/// Admits the first jobs of all lines in which no job has a place, in a SQLite file that no store has opened.
-///
-/// Call it before the file's rows are copied to PostgreSQL. Release 0.2 can have left such lines, and only SQLite's sweep looks for them.
-///
-/// # Errors
-/// Errors of the database.
-pub fn admit_offline(connection: &Connection, now: Timestamp) -> Result<(), StoreError> {
-    let mut stranded = connection.prepare(STRANDED)?;
-    let keys = stranded.query_map([], |row| Key::try_from(row))?;
-    for (queue, key) in keys.collect::<Result<Vec<_>, _>>()? {
-        admit(connection, now, &queue, &key)?;
-    }
-    Ok(())
-}
-
-/// Finds up to `limit` keys for a sweep: those whose requests are due, and those that have a due job beside a free place.
-///
-/// The latter are left by release 0.2, which ends a job without admitting the next. A trigger could report them, but would slow down all
-/// jobs by 7 %. So each sweep checks the lines after `cursor`, and returns where the next one goes on.
-pub(super) fn keys_to_sweep(
+/// Finds the keys of up to `limit` requests that are due.
+pub(super) fn requested_keys(
     connection: &Connection,
     now: Timestamp,
-    mut cursor: Key,
     limit: u32,
-) -> Result<(BTreeSet<Key>, Key), StoreError> {
+) -> Result<BTreeSet<Key>, StoreError> {
     let mut requests = connection.prepare_cached(DUE_REQUESTS)?;
     let keys = requests.query_map((now.as_micros(), limit), |row| Key::try_from(row))?;
-    let mut keys: BTreeSet<Key> = keys.collect::<Result<_, _>>()?;
-    let mut next_key = connection.prepare_cached(NEXT_KEY)?;
-    for _ in 0..LINES_PER_SWEEP.min(limit as usize - keys.len()) {
-        let next = next_key.query_row(cursor, |row| Key::try_from(row));
-        let Some((queue, key)) = next.optional()? else {
-            return Ok((keys, Key::default()));
-        };
-        let is_stranded = !front(connection, now, &queue, &key)?.due.is_empty();
-        cursor = (queue, key);
-        if is_stranded {
-            keys.insert(cursor.clone());
-        }
-    }
-    Ok((keys, cursor))
+    Ok(keys.collect::<Result<_, _>>()?)
 }

@@ -139,10 +139,6 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
             reschedule::REWIND_WAITING,
             "stanchion_jobs_jobs_ready (queue=? AND priority=? AND run_at_us>? AND run_at_us<?)",
         ),
-        (
-            admission::NEXT_KEY,
-            "stanchion_jobs_jobs_lines (concurrency_key>?)",
-        ),
         (super::SCHEDULES, "stanchion_jobs_schedules_stored"),
         (super::PUT_SCHEDULE, "stanchion_jobs_schedules_stored"),
         (settle::UNPARK, "stanchion_jobs_jobs_parked (kind=?)"),
