@@ -5,6 +5,7 @@ mod depth;
 mod ending;
 mod jitter;
 mod job_store;
+mod never;
 mod page;
 #[cfg(test)]
 mod plans;

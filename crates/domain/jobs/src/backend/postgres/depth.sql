@@ -82,7 +82,7 @@ CROSS JOIN LATERAL (
     FROM (
         SELECT FROM stanchion_jobs.jobs AS j
         WHERE j.state = 'waiting' AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
-            AND j.run_at > statement_timestamp() AND j.run_at < '3000-01-01Z'
+            AND j.run_at > statement_timestamp() AND j.run_at < {never}
         LIMIT 2 * $1
     ) AS first
 ) AS later
@@ -94,7 +94,7 @@ FROM queues AS q
 CROSS JOIN LATERAL (
     (
         SELECT 'blocked' AS state, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
-        WHERE j.run_at = '3000-01-01Z' AND j.priority >= 0 AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
+        WHERE j.run_at = {never} AND j.priority >= 0 AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
             AND j.concurrency_since <= statement_timestamp()
         ORDER BY j.concurrency_since
         LIMIT $1
@@ -102,7 +102,7 @@ CROSS JOIN LATERAL (
     UNION ALL
     (
         SELECT 'scheduled', NULL FROM stanchion_jobs.jobs AS j
-        WHERE j.run_at = '3000-01-01Z' AND j.priority >= 0 AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
+        WHERE j.run_at = {never} AND j.priority >= 0 AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
             AND j.concurrency_since > statement_timestamp()
         LIMIT $1
     )
@@ -116,13 +116,13 @@ FROM (SELECT DISTINCT queue FROM queues) AS q
 CROSS JOIN LATERAL (
     SELECT j.priority, j.concurrency_key, j.concurrency_since AS since, j.state <> 'parked' AND j.run_at <= statement_timestamp() AS can_run
     FROM stanchion_jobs.jobs AS j
-    WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.run_at <> '3000-01-01Z'
+    WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.run_at <> {never}
     ORDER BY j.concurrency_key
     LIMIT least($1, 10000)
 ) AS holder
 CROSS JOIN LATERAL (
     SELECT j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
-    WHERE j.queue = q.queue AND j.concurrency_key = holder.concurrency_key AND j.run_at = '3000-01-01Z'
+    WHERE j.queue = q.queue AND j.concurrency_key = holder.concurrency_key AND j.run_at = {never}
     ORDER BY j.concurrency_since
     LIMIT 1
 ) AS first
@@ -134,14 +134,14 @@ SELECT 'blocking', q.queue, holder.priority, 0,
 FROM queues AS q
 CROSS JOIN LATERAL (
     SELECT j.concurrency_key, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
-    WHERE j.run_at = '3000-01-01Z' AND j.priority >= 0 AND j.queue = q.queue AND j.priority = q.priority
+    WHERE j.run_at = {never} AND j.priority >= 0 AND j.queue = q.queue AND j.priority = q.priority
         AND j.concurrency_since <= statement_timestamp()
     ORDER BY j.concurrency_since
     LIMIT least($1, 1000)
 ) AS oldest
 CROSS JOIN LATERAL (
     SELECT j.priority, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
-    WHERE j.queue = q.queue AND j.concurrency_key = oldest.concurrency_key AND j.run_at <> '3000-01-01Z'
+    WHERE j.queue = q.queue AND j.concurrency_key = oldest.concurrency_key AND j.run_at <> {never}
     ORDER BY j.concurrency_since
     LIMIT 1
 ) AS holder
@@ -173,12 +173,12 @@ CROSS JOIN LATERAL (
 GROUP BY d.queue, letters.priority
 UNION ALL
 -- Jobs with a suspected input.
-SELECT CASE WHEN run_at <= statement_timestamp() THEN 'ready' WHEN run_at = '3000-01-01Z' THEN 'blocked' ELSE 'scheduled' END AS state,
+SELECT CASE WHEN run_at <= statement_timestamp() THEN 'ready' WHEN run_at = {never} THEN 'blocked' ELSE 'scheduled' END AS state,
     queue, priority, count(*),
     (extract(epoch FROM statement_timestamp() - min(since)) * 1000000)::bigint, NULL, statement_timestamp()
 FROM (
     SELECT queue, priority, run_at,
-        CASE WHEN run_at = '3000-01-01Z' THEN concurrency_since ELSE stanchion_jobs.waiting_since(run_at, attempts) END AS since
+        CASE WHEN run_at = {never} THEN concurrency_since ELSE stanchion_jobs.waiting_since(run_at, attempts) END AS since
     FROM stanchion_jobs.jobs
     WHERE state = 'waiting' AND alone
     LIMIT $1

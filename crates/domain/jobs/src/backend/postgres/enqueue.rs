@@ -4,11 +4,12 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::postgres::{Executor, InTransaction, PgQuery, PgRow, query};
 use stanchion_store::{Barrier, Statement, StoreError};
 
+use crate::backend::never::with_never;
 use crate::backend::{jitter, micros};
 use crate::error::corrupt;
 use crate::model::{Enqueued, JobId, NewJob, RunAt, UniqueScope};
 
-pub(super) static ENQUEUE: Statement = Statement::new("jobs_enqueue", include_str!("enqueue.sql"));
+pub(super) static ENQUEUE: Statement = with_never("jobs_enqueue", include_str!("enqueue.sql"));
 pub(super) const OWNERS: &str =
     "SELECT key, job FROM stanchion_jobs.uniques WHERE key = ANY ($1::bytea[])";
 const ADMIT: &str = "SELECT stanchion_jobs.admit($1, $2)";

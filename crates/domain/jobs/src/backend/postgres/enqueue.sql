@@ -35,7 +35,7 @@ INSERT INTO stanchion_jobs.jobs (
 SELECT
     id, queue, kind, priority, 'waiting', args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, traceparent, unique_key, unique_scope, published_at, producer, statement_timestamp(),
-    CASE WHEN concurrency_key IS NULL THEN due_at ELSE '3000-01-01Z' END,
+    CASE WHEN concurrency_key IS NULL THEN due_at ELSE {never} END,
     concurrency_key, concurrency_max, CASE WHEN concurrency_key IS NOT NULL THEN due_at END
 FROM given
 WHERE unique_key IS NULL OR id IN (SELECT job FROM taken) --? unique

@@ -4,6 +4,7 @@ use stanchion_store::{Rendered, Statement, StoreError};
 
 use super::claim::columns;
 use super::convert::uuids;
+use crate::backend::never::with_never;
 use crate::backend::page::{Search, paged};
 use crate::backend::{Filter, Page, Range, RunningAttempt, Sample, Scan, Summary, Throughput, row};
 use crate::error::corrupt;
@@ -11,7 +12,7 @@ use crate::model::{ConcurrencyKey, Fence, JobId, JobRow, QueueName, Reason, Work
 use crate::states::State;
 
 pub(super) static UNFINISHED: Statement =
-    Statement::new("jobs_unfinished", include_str!("unfinished.sql"));
+    with_never("jobs_unfinished", include_str!("unfinished.sql"));
 pub(super) static ENDED: Statement = Statement::new("jobs_ended", include_str!("ended.sql"));
 pub(super) static SUMMARIES: Statement =
     Statement::new("jobs_summaries", include_str!("summaries.sql"));

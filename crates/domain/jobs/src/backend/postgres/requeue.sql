@@ -15,7 +15,7 @@ WITH given AS (
     )
     SELECT id, queue, kind, priority, 'waiting', new_args, new_input, max_attempts, max_lost_leases, timeout_us,
         backoff_base_us, backoff_cap_us, jitter, attempt, reason = 'poison', traceparent, unique_key, unique_scope, worker,
-        created_at, CASE WHEN concurrency_key IS NULL THEN statement_timestamp() ELSE '3000-01-01Z' END, attempts, producer,
+        created_at, CASE WHEN concurrency_key IS NULL THEN statement_timestamp() ELSE {never} END, attempts, producer,
         concurrency_key, concurrency_max, CASE WHEN concurrency_key IS NOT NULL THEN statement_timestamp() END
     FROM revived
 ), requested AS (

@@ -11,6 +11,7 @@ use tracing::field::display;
 use super::claim::{columns, renew};
 use super::convert::{committed, uuids};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
+use crate::backend::never::with_never;
 use crate::backend::{
     Cancelled, CompletionReport, Heartbeat, RescueRules, RescueScope, Rescued, RunningAttempt,
     Verdict, micros, row,
@@ -25,7 +26,7 @@ pub(super) const EXPIRED: &str = include_str!("expired.sql");
 const RESCUE_TIMEOUT: &str = include_str!("rescue_timeout.sql");
 pub(super) const PROLONG: &str = include_str!("prolong.sql");
 pub(super) const UNPARK: &str = include_str!("unpark.sql");
-pub(super) static CANCEL: Statement = Statement::new("jobs_cancel", include_str!("cancel.sql"));
+pub(super) static CANCEL: Statement = with_never("jobs_cancel", include_str!("cancel.sql"));
 pub(super) const DISCARD: &str = include_str!("discard.sql");
 pub(super) const STATE: &str = "SELECT state FROM stanchion_jobs.jobs WHERE id = $1
     UNION ALL

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::Timestamp;
-use stanchion_store::StoreError;
+use stanchion_store::{Statement, StoreError};
 
+use crate::backend::never::with_never;
 use crate::model::JobId;
 
-pub(super) const PLACES: &str = include_str!("places.sql");
-pub(super) const LINE: &str = include_str!("line.sql");
+pub(super) static PLACES: Statement = with_never("jobs_places", include_str!("places.sql"));
+pub(super) static LINE: Statement = with_never("jobs_line", include_str!("line.sql"));
 pub(super) const ADMIT: &str =
     "UPDATE stanchion_jobs_jobs SET run_at_us = ?2, concurrency_since_us = ?2 WHERE id = ?1";
 pub(super) const KEY: &str = "SELECT queue, concurrency_key FROM stanchion_jobs_jobs WHERE id = ?1 AND concurrency_key IS NOT NULL";
@@ -59,11 +60,11 @@ fn front(
     queue: &str,
     key: &str,
 ) -> Result<Front, StoreError> {
-    let mut places = connection.prepare_cached(PLACES)?;
+    let mut places = connection.prepare_cached(PLACES.sqlite(&[]).sql)?;
     let limits = places.query_map((queue, key), |row| row.get(0))?;
     let mut limits: Vec<u16> = limits.collect::<Result<_, _>>()?;
     let mut front = Front::default();
-    let mut line = connection.prepare_cached(LINE)?;
+    let mut line = connection.prepare_cached(LINE.sqlite(&[]).sql)?;
     let mut line = line.query((queue, key, now.as_micros()))?;
     while limits
         .first()

@@ -51,7 +51,7 @@ SELECT 'scheduled', l.queue, l.priority, (
     SELECT count(*) FROM (
         SELECT 1 FROM stanchion_jobs_jobs AS j
         WHERE j.state = 'waiting' AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority
-            AND j.run_at_us > :now AND j.run_at_us < 32503680000000000
+            AND j.run_at_us > :now AND j.run_at_us < {never}
         LIMIT 2 * :count_to
     )
 ), NULL
@@ -62,16 +62,16 @@ UNION ALL
 SELECT due.column1, l.queue, l.priority, (
     SELECT count(*) FROM (
         SELECT 1 FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
-        WHERE j.run_at_us = 32503680000000000 AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority
+        WHERE j.run_at_us = {never} AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority
             AND j.concurrency_since_us BETWEEN due.column2 AND due.column3
         LIMIT :count_to
     )
 ), :now - (
     SELECT min(j.concurrency_since_us) FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
-    WHERE j.run_at_us = 32503680000000000 AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority
+    WHERE j.run_at_us = {never} AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority
         AND j.concurrency_since_us BETWEEN due.column2 AND due.column3
 )
-FROM lanes AS l, (VALUES ('blocked', 0, :now), ('scheduled', :now + 1, 32503680000000000)) AS due
+FROM lanes AS l, (VALUES ('blocked', 0, :now), ('scheduled', :now + 1, {never})) AS due
 WHERE l.queue IS NOT NULL
 UNION ALL
 -- How long the jobs with a place have kept the first of their lines waiting, and how many of them run or could run.
@@ -80,12 +80,12 @@ FROM (
     SELECT holder.queue, holder.priority, holder.concurrency_since_us AS since_us,
         holder.state <> 'parked' AND holder.run_at_us <= :now AS can_run, (
             SELECT min(j.concurrency_since_us) FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_lines
-            WHERE j.queue = holder.queue AND j.concurrency_key = holder.concurrency_key AND j.run_at_us = 32503680000000000
+            WHERE j.queue = holder.queue AND j.concurrency_key = holder.concurrency_key AND j.run_at_us = {never}
         ) AS first_since_us
     FROM (SELECT DISTINCT queue FROM lanes) AS q
     CROSS JOIN stanchion_jobs_jobs AS holder ON holder.id IN (
         SELECT j.id FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_places
-        WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.run_at_us <> 32503680000000000
+        WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.run_at_us <> {never}
         LIMIT min(:count_to, 10000)
     )
 )
@@ -96,22 +96,22 @@ SELECT 'blocking', holder.queue, holder.priority, 0, :now - min(max(holder.concu
 FROM lanes AS l
 CROSS JOIN stanchion_jobs_jobs AS oldest ON oldest.id IN (
     SELECT j.id FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
-    WHERE j.run_at_us = 32503680000000000 AND j.queue = l.queue AND j.priority = l.priority AND j.concurrency_since_us <= :now
+    WHERE j.run_at_us = {never} AND j.queue = l.queue AND j.priority = l.priority AND j.concurrency_since_us <= :now
     ORDER BY j.concurrency_since_us
     LIMIT min(:count_to, 1000)
 )
 CROSS JOIN stanchion_jobs_jobs AS holder ON holder.id = (
     SELECT j.id FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_places
-    WHERE j.queue = oldest.queue AND j.concurrency_key = oldest.concurrency_key AND j.run_at_us <> 32503680000000000
+    WHERE j.queue = oldest.queue AND j.concurrency_key = oldest.concurrency_key AND j.run_at_us <> {never}
     ORDER BY j.concurrency_since_us
     LIMIT 1
 )
 GROUP BY holder.queue, holder.priority
 UNION ALL
-SELECT CASE WHEN run_at_us <= :now THEN 'ready' WHEN run_at_us = 32503680000000000 THEN 'blocked' ELSE 'scheduled' END AS state,
+SELECT CASE WHEN run_at_us <= :now THEN 'ready' WHEN run_at_us = {never} THEN 'blocked' ELSE 'scheduled' END AS state,
     queue, priority, count(*),
     :now - min(CASE
-        WHEN run_at_us = 32503680000000000 THEN concurrency_since_us
+        WHEN run_at_us = {never} THEN concurrency_since_us
         ELSE max(run_at_us, coalesce(CAST(unixepoch(attempts ->> '$[#-1].ended_at', 'subsec') * 1000000 AS INTEGER), 0))
     END)
 FROM (

@@ -6,6 +6,7 @@ use super::admission::admit_key_of;
 use super::claim::FREE_KEY;
 use super::settle::{free_key, unique};
 use crate::backend::ending::kept_scope;
+use crate::backend::never::with_never;
 use crate::backend::page::sorted;
 use crate::backend::requeue::{DeadLetter, RequeuedLetter, plan};
 use crate::backend::row;
@@ -19,7 +20,8 @@ pub(super) const DISCARD: &str =
     "UPDATE stanchion_jobs_history SET state = 'cancelled', finished_at_us = ?2
     WHERE id = ?1 AND state = 'dead' RETURNING unique_key, unique_scope";
 pub(super) static OLD: Statement = Statement::new("jobs_old", include_str!("old.sql"));
-pub(super) const REQUEUE_DEAD: &str = include_str!("requeue_dead.sql");
+pub(super) static REQUEUE_DEAD: Statement =
+    with_never("jobs_requeue_dead", include_str!("requeue_dead.sql"));
 pub(super) const RESET_CRASHES: &str = include_str!("reset_crashes.sql");
 pub(super) const RETAKE_KEY: &str = "INSERT INTO stanchion_jobs_uniques (key, job)
     SELECT unique_key, id FROM stanchion_jobs_history WHERE id = ?1 AND unique_key IS NOT NULL AND unique_scope < ?2";
@@ -124,7 +126,7 @@ fn requeue_letter(
     let id = job.id.0.as_bytes();
     let args = job.args.as_str();
     let input = job.input.0;
-    let mut requeue = connection.prepare_cached(REQUEUE_DEAD)?;
+    let mut requeue = connection.prepare_cached(REQUEUE_DEAD.sqlite(&[]).sql)?;
     requeue.execute((id, args, input, now.as_micros()))?;
     connection
         .prepare_cached(RESET_CRASHES)?

@@ -4,6 +4,7 @@ use stanchion_store::{Rendered, Statement, StoreError};
 
 use super::claim::columns;
 use crate::backend::depth::{Count, merge};
+use crate::backend::never::with_never;
 use crate::backend::page::{Search, paged, sorted};
 use crate::backend::row::{self, Columns};
 use crate::backend::{
@@ -14,11 +15,11 @@ use crate::model::{ConcurrencyKey, Fence, JobId, JobRow, Kind, QueueName, Reason
 use crate::states::State;
 
 pub(super) static UNFINISHED: Statement =
-    Statement::new("jobs_unfinished", include_str!("unfinished.sql"));
+    with_never("jobs_unfinished", include_str!("unfinished.sql"));
 pub(super) static ENDED: Statement = Statement::new("jobs_ended", include_str!("ended.sql"));
 pub(super) static SUMMARIES: Statement =
     Statement::new("jobs_summaries", include_str!("summaries.sql"));
-pub(super) const DEPTH: &str = include_str!("depth.sql");
+pub(super) static DEPTH: Statement = with_never("jobs_depth", include_str!("depth.sql"));
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
 pub(super) const RUNNING: &str = include_str!("running.sql");
@@ -122,7 +123,7 @@ pub(super) fn depth(
     now: Timestamp,
     count_to: u32,
 ) -> Result<Vec<QueueDepth>, StoreError> {
-    let mut depth = connection.prepare_cached(DEPTH)?;
+    let mut depth = connection.prepare_cached(DEPTH.sqlite(&[]).sql)?;
     let mut rows = depth.query(named_params! {
         ":now": now.as_micros(),
         ":count_to": count_to,

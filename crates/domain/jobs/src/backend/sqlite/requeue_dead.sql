@@ -6,7 +6,7 @@ INSERT INTO stanchion_jobs_jobs (
 )
 SELECT id, queue, kind, priority, 'waiting', ?2, ?3, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, reason = 'poison', traceparent, unique_key, unique_scope, worker, created_at_us,
-    iif(concurrency_key IS NULL, ?4, 32503680000000000), attempts, producer, concurrency_key, concurrency_max,
+    iif(concurrency_key IS NULL, ?4, {never}), attempts, producer, concurrency_key, concurrency_max,
     iif(concurrency_key IS NULL, NULL, ?4)
 FROM stanchion_jobs_history
 WHERE id = ?1

@@ -35,8 +35,8 @@ INSERT INTO stanchion_jobs_uniques SELECT randomblob(32), randomblob(16) FROM nu
 /// Statements that must use an index, with and without statistics.
 fn statements() -> Vec<&'static str> {
     let mut statements = vec![
-        admission::PLACES,
-        admission::LINE,
+        admission::PLACES.sqlite(&[]).sql,
+        admission::LINE.sqlite(&[]).sql,
         admission::ADMIT,
         admission::KEY,
         admission::DELETE_REQUESTS,
@@ -58,9 +58,9 @@ fn statements() -> Vec<&'static str> {
         claim::HOLD,
         claim::FREE_KEY,
         reschedule::REWIND_LEASES,
-        reschedule::RUN_NOW,
+        reschedule::RUN_NOW.sqlite(&[]).sql,
         settle::VALID,
-        settle::END_JOB,
+        settle::END_JOB.sqlite(&[]).sql,
         settle::DELETE_JOB,
         settle::REQUEUE,
         settle::ATTEMPT,
@@ -76,7 +76,7 @@ fn statements() -> Vec<&'static str> {
         RESET_CRASHES,
         PRUNE_SUSPECTED,
         RETAKE_KEY,
-        REQUEUE_DEAD,
+        REQUEUE_DEAD.sqlite(&[]).sql,
         RECENT,
         RUNNING,
         super::FIRE,
@@ -136,7 +136,7 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
         ),
         (reschedule::PARKED_KINDS, "stanchion_jobs_jobs_parked"),
         (
-            reschedule::REWIND_WAITING,
+            reschedule::REWIND_WAITING.sqlite(&[]).sql,
             "stanchion_jobs_jobs_ready (queue=? AND priority=? AND run_at_us>? AND run_at_us<?)",
         ),
         (super::SCHEDULES, "stanchion_jobs_schedules_stored"),
@@ -150,7 +150,7 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
             "{sql}\n{plan}"
         );
     }
-    for sql in [DEPTH, THROUGHPUT, HOLDERS] {
+    for sql in [DEPTH.sqlite(&[]).sql, THROUGHPUT, HOLDERS] {
         let plan = file.plan(sql);
         for table in ["stanchion_jobs_jobs", "stanchion_jobs_history"] {
             for line in plan.lines().filter(|line| line.contains(table)) {
