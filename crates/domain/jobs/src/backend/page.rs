@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use super::{Filter, Page, Range, Scan};
+use super::{Filter, Page};
 use crate::model::{JobId, JobRow};
 use crate::states::State;
 
@@ -32,43 +32,43 @@ impl Search {
         }
     }
 
-    /// Whether unfinished jobs can match. They have no reason.
-    pub(crate) fn includes_unfinished(&self) -> bool {
-        self.filter.reason.is_none() && self.filter.state.is_none_or(|state| !state.is_final())
-    }
-
-    /// Whether ended jobs can match.
-    pub(crate) fn includes_ended(&self) -> bool {
-        self.filter.blocked != Some(true) && self.filter.state.is_none_or(State::is_final)
-    }
-
-    /// Returns the features of the statements.
-    pub(crate) fn features(&self) -> Vec<&'static str> {
+    /// Returns the flags of `unfinished.sql`; `None` if no unfinished job can match.
+    pub(crate) fn unfinished_flags(&self) -> Option<Vec<&'static str>> {
         let filter = &self.filter;
-        let wanted = [
+        if filter.reason.is_some() || filter.state.is_some_and(State::is_final) {
+            return None;
+        }
+        Some(self.flags_with(&[("blocked", filter.blocked.is_some())]))
+    }
+
+    /// Returns the flags of `ended.sql`; `None` if no ended job can match.
+    pub(crate) fn ended_flags(&self) -> Option<Vec<&'static str>> {
+        let filter = &self.filter;
+        if filter.blocked == Some(true) || filter.state.is_some_and(|state| !state.is_final()) {
+            return None;
+        }
+        // The state implies this condition, but the partial index needs it as a literal.
+        let is_unsuccessful = filter.state.is_some_and(|state| state != State::Completed);
+        Some(self.flags_with(&[
+            ("unsuccessful", is_unsuccessful),
+            ("reason", filter.reason.is_some()),
+        ]))
+    }
+
+    fn flags_with(&self, own: &[(&'static str, bool)]) -> Vec<&'static str> {
+        let filter = &self.filter;
+        let common = [
             ("id", self.id.is_some()),
             ("before", self.before.is_some()),
             ("state", filter.state.is_some()),
-            ("done", filter.state == Some(State::Completed)),
             ("queue", filter.queue.is_some()),
             ("within", filter.within.is_some()),
             ("kind", filter.kind.is_some()),
-            ("reason", filter.reason.is_some()),
             ("input", filter.input.is_some()),
             ("concurrency_key", filter.concurrency_key.is_some()),
-            ("blocked", filter.blocked == Some(true)),
-            ("unblocked", filter.blocked == Some(false)),
         ];
-        let wanted = wanted.into_iter().filter(|(_, wanted)| *wanted);
-        wanted.map(|(name, _)| name).collect()
-    }
-}
-
-impl Scan {
-    /// Returns the features of the statement.
-    pub(crate) fn features(&self) -> Vec<&'static str> {
-        let ids = matches!(self.range, Range::Ids(_)).then_some("ids");
-        self.dead.then_some("dead").into_iter().chain(ids).collect()
+        let wanted = common.iter().chain(own).filter(|(_, wanted)| *wanted);
+        wanted.map(|(name, _)| *name).collect()
     }
 }
 

@@ -1,4 +1,5 @@
--- Moves completed jobs to the history as `settle.sql` does, and returns the columns of `running.sql`. Locked jobs are skipped.
+-- Moves completed jobs to the history, and returns the columns of `running.sql`. Most attempts end
+-- this way, so it leaves out the parts of `settle.sql` that only failures need.
 -- `queues` lists those on which the worker may report, separated by spaces; NULL stands for all.
 -- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
 -- Subqueries hide the length of the arrays. Otherwise the planner may read the whole table if its statistics say that it is empty.
@@ -10,8 +11,9 @@ WITH held AS MATERIALIZED (
         SELECT FROM stanchion_jobs.jobs AS j
         WHERE j.id = ANY (ARRAY[g.id]) AND j.attempt IS NOT DISTINCT FROM g.attempt AND j.lease IS NOT DISTINCT FROM g.lease
             AND (g.queues IS NULL OR j.queue = ANY (string_to_array(g.queues, ' ')))
-        FOR UPDATE SKIP LOCKED
-    ) AS unlocked
+        FOR UPDATE
+        SKIP LOCKED --? skip_locked
+    ) AS locked
 ), ended AS (
     DELETE FROM stanchion_jobs.jobs AS j USING held AS h WHERE j.id = ANY (ARRAY[h.id])
     RETURNING j.id, j.queue, j.kind, j.priority, j.args, j.input, j.max_attempts, j.max_lost_leases, j.timeout_us, j.backoff_base_us,

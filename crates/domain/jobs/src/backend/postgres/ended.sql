@@ -7,8 +7,8 @@ FROM stanchion_jobs.history
 WHERE true
     AND id = :id --? id
     AND id < :before --? before
-    AND state = :state AND state <> 'completed' --? state !done
-    AND state = :state --? state done
+    AND state = :state --? state
+    AND state <> 'completed' --? unsuccessful
     AND queue = :queue --? queue
     AND queue = ANY ((SELECT :within::text[])::text[]) --? within
     AND kind = :kind --? kind

@@ -10,6 +10,9 @@ use crate::error::corrupt;
 use crate::model::{Enqueued, JobId, NewJob, RunAt, UniqueScope};
 
 pub(super) static ENQUEUE: Statement = with_never("jobs_enqueue", include_str!("enqueue.sql"));
+pub(super) static ENQUEUE_UNIQUE: Statement =
+    Statement::new("jobs_enqueue", include_str!("enqueue_unique.sql"))
+        .with_placeholders(|_| vec![("{enqueue}", ENQUEUE.postgres(&[]).sql.to_owned())]);
 pub(super) const OWNERS: &str =
     "SELECT key, job FROM stanchion_jobs.uniques WHERE key = ANY ($1::bytea[])";
 const ADMIT: &str = "SELECT stanchion_jobs.admit($1, $2)";
@@ -34,7 +37,7 @@ pub(super) fn without_unique_keys(jobs: &[NewJob]) -> Option<(PgQuery, Vec<Enque
     }
     let jobs: Vec<&NewJob> = jobs.iter().collect();
     Some((
-        statement(&jobs, &[]),
+        bind(ENQUEUE.postgres(&[]).sql, &jobs),
         all(&jobs, |job| Enqueued::New(job.id)),
     ))
 }
@@ -122,7 +125,9 @@ pub(super) async fn enqueue_with_spares(
         }
     }
     if !spares.is_empty() {
-        statement(&spares, &["spare"]).execute(&mut *tx).await?;
+        let are_spares = true;
+        let insert = bind(ENQUEUE_UNIQUE.postgres(&[]).sql, &spares).bind(are_spares);
+        insert.execute(&mut *tx).await?;
     }
     // The transaction may stay open for long, so it locks no concurrency key.
     pass_concurrency_keys(tx, REQUEST_ADMISSION, jobs).await?;
@@ -134,17 +139,20 @@ async fn insert(
     jobs: &[&NewJob],
     wait: Wait,
 ) -> Result<HashSet<JobId>, StoreError> {
-    let features: &[&'static str] = match wait {
-        Wait::Usual => &["unique"],
-        Wait::Brief => &["unique", "brief"],
-    };
-    let rows = statement(jobs, features).fetch_all(connection).await?;
+    let statement = ENQUEUE_UNIQUE.postgres(match wait {
+        Wait::Usual => &[],
+        Wait::Brief => &["brief"],
+    });
+    let are_spares = false;
+    let insert = bind(statement.sql, jobs).bind(are_spares);
+    let rows = insert.fetch_all(connection).await?;
     let ids = rows.iter().map(|row| Ok(JobId(row.try_get(0)?)));
     ids.collect()
 }
 
-fn statement(jobs: &[&NewJob], features: &[&'static str]) -> PgQuery {
-    query(ENQUEUE.postgres(features).sql)
+/// Binds the parameters of `enqueue.sql`.
+fn bind(sql: &'static str, jobs: &[&NewJob]) -> PgQuery {
+    query(sql)
         .bind(all(jobs, |job| job.id.0))
         .bind(all(jobs, |job| job.queue.as_str().to_owned()))
         .bind(all(jobs, |job| job.kind.as_str().to_owned()))

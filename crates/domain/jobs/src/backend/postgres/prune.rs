@@ -3,7 +3,6 @@ use stanchion_store::{Statement, StoreError};
 
 use super::convert::committed;
 use crate::backend::{Retention, micros};
-use crate::error::corrupt;
 use crate::states::State;
 
 pub(super) static PRUNE: Statement = Statement::new("jobs_prune", include_str!("prune.sql"));
@@ -22,15 +21,10 @@ pub(super) async fn prune(
         } else {
             &[]
         });
-        let mut query = query_scalar(rendered.sql);
-        for parameter in rendered.parameters {
-            query = match *parameter {
-                "keep_us" => query.bind(micros(keep)),
-                "state" => query.bind(state.as_str()),
-                "limit" => query.bind(i64::from(limit).saturating_sub(pruned)),
-                other => return Err(corrupt(format!("unknown parameter `{other}`"))),
-            };
-        }
+        let query = query_scalar(rendered.sql)
+            .bind(state.as_str())
+            .bind(micros(keep))
+            .bind(i64::from(limit).saturating_sub(pruned));
         let deleted: i64 = committed(query.fetch_one(&mut *connection).await)?;
         pruned += deleted;
     }

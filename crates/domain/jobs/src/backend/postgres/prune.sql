@@ -2,11 +2,12 @@ WITH pruned AS (
     DELETE FROM stanchion_jobs.history
     WHERE id = ANY (ARRAY(
         SELECT id FROM stanchion_jobs.history
-        WHERE state = 'completed' AND finished_at < statement_timestamp() - :keep_us * interval '1 microsecond' --? done
-        WHERE state = :state AND state <> 'completed' --? !done
-            AND finished_at < statement_timestamp() - :keep_us * interval '1 microsecond' --? !done
+        WHERE state = $1 AND finished_at < statement_timestamp() - $2 * interval '1 microsecond'
+            -- Each partial index needs its condition as a literal.
+            AND state = 'completed' --? done
+            AND state <> 'completed' --? !done
         ORDER BY finished_at
-        LIMIT :limit
+        LIMIT $3
         FOR UPDATE SKIP LOCKED
     ))
     RETURNING id, unique_key

@@ -14,8 +14,18 @@ use crate::states::State;
 pub(super) static UNFINISHED: Statement =
     with_never("jobs_unfinished", include_str!("unfinished.sql"));
 pub(super) static ENDED: Statement = Statement::new("jobs_ended", include_str!("ended.sql"));
-pub(super) static SUMMARIES: Statement =
-    Statement::new("jobs_summaries", include_str!("summaries.sql"));
+pub(super) const UNFINISHED_BY_ID: &str =
+    "SELECT id, queue, kind, state, input, failures, concurrency_key, NULL::text
+    FROM stanchion_jobs.jobs WHERE id = ANY ($1::uuid[]) ORDER BY id";
+pub(super) const UNFINISHED_AFTER: &str =
+    "SELECT id, queue, kind, state, input, failures, concurrency_key, NULL::text
+    FROM stanchion_jobs.jobs WHERE id > $1 ORDER BY id LIMIT $2";
+pub(super) const DEAD_BY_ID: &str =
+    "SELECT id, queue, kind, state, input, failures, concurrency_key, reason
+    FROM stanchion_jobs.history WHERE state = 'dead' AND id = ANY ($1::uuid[]) ORDER BY id";
+pub(super) const DEAD_AFTER: &str =
+    "SELECT id, queue, kind, state, input, failures, concurrency_key, reason
+    FROM stanchion_jobs.history WHERE state = 'dead' AND id > $1 ORDER BY id LIMIT $2";
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
 pub(super) const HOLDERS: &str = include_str!("holders.sql");
@@ -29,7 +39,7 @@ pub(super) async fn job(
 ) -> Result<Option<JobRow>, StoreError> {
     let search = Search::one(id);
     for statement in [&UNFINISHED, &ENDED, &UNFINISHED] {
-        let query = bind(statement.postgres(&search.features()), &search)?;
+        let query = bind(statement.postgres(&["id"]), &search)?;
         if let Some(row) = query.fetch_optional(&mut *connection).await? {
             return Ok(Some(row::job(&row)?));
         }
@@ -45,12 +55,12 @@ pub(super) async fn page(
 ) -> Result<Page, StoreError> {
     let search = Search::page(filter, before, limit);
     let mut jobs = Vec::new();
-    for (statement, is_included) in [
-        (&UNFINISHED, search.includes_unfinished()),
-        (&ENDED, search.includes_ended()),
+    for (statement, flags) in [
+        (&UNFINISHED, search.unfinished_flags()),
+        (&ENDED, search.ended_flags()),
     ] {
-        if is_included {
-            let query = bind(statement.postgres(&search.features()), &search)?;
+        if let Some(flags) = flags {
+            let query = bind(statement.postgres(&flags), &search)?;
             for row in &query.fetch_all(&mut *connection).await? {
                 jobs.push(row::job(row)?);
             }
@@ -78,6 +88,7 @@ fn bind(rendered: Rendered, search: &Search) -> Result<PgQuery, StoreError> {
             "concurrency_key" => {
                 query.bind(filter.concurrency_key.as_ref().map(ConcurrencyKey::as_str))
             }
+            "blocked" => query.bind(filter.blocked),
             "limit" => query.bind(i64::from(search.limit)),
             other => return Err(corrupt(format!("unknown parameter `{other}`"))),
         };
@@ -89,10 +100,14 @@ pub(super) async fn summaries(
     connection: &mut dyn Executor,
     scan: &Scan,
 ) -> Result<Vec<Summary>, StoreError> {
-    let query = query(SUMMARIES.postgres(&scan.features()).sql);
+    let (by_id, after_id) = if scan.dead {
+        (DEAD_BY_ID, DEAD_AFTER)
+    } else {
+        (UNFINISHED_BY_ID, UNFINISHED_AFTER)
+    };
     let query = match &scan.range {
-        Range::Ids(ids) => query.bind(uuids(ids)),
-        Range::After(after, limit) => query
+        Range::Ids(ids) => query(by_id).bind(uuids(ids)),
+        Range::After(after, limit) => query(after_id)
             .bind(after.map(|id| id.0).unwrap_or_default())
             .bind(i64::from(*limit)),
     };

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_store::postgres::{
-    Executor, InTransaction, PgRow, query, query_as, query_scalar, script,
+    Executor, InTransaction, PgQuery, PgRow, query, query_as, query_scalar, script,
 };
 use stanchion_store::{Statement, StoreError};
 use tracing::field::display;
@@ -21,7 +21,8 @@ use crate::model::{Fence, JobId, JobResult, Kind, QueueName, Reason, Settlement}
 use crate::states::State;
 
 pub(super) static SETTLE: Statement = Statement::new("jobs_settle", include_str!("settle.sql"));
-pub(super) const COMPLETE: &str = include_str!("complete.sql");
+pub(super) static COMPLETE: Statement =
+    Statement::new("jobs_complete", include_str!("complete.sql"));
 pub(super) const EXPIRED: &str = include_str!("expired.sql");
 const RESCUE_TIMEOUT: &str = include_str!("rescue_timeout.sql");
 pub(super) const PROLONG: &str = include_str!("prolong.sql");
@@ -126,7 +127,7 @@ pub(super) async fn complete(
             names.join(" ")
         }));
     }
-    let query = query(COMPLETE)
+    let query = query(COMPLETE.postgres(&["skip_locked"]).sql)
         .bind(ids)
         .bind(attempts)
         .bind(leases)
@@ -192,18 +193,40 @@ async fn apply(
     if endings.is_empty() {
         return Settled::read(&[], row::fence);
     }
-    let requeues = endings.iter().any(|ending| !ending.state.is_final());
-    let dead = endings.iter().any(|ending| ending.state == State::Dead);
-    let features = [
-        ("requeues", requeues),
-        ("dead", dead),
-        ("skip_locked", skip_locked),
-    ]
-    .into_iter();
-    let features = features.filter_map(|(name, is_needed)| is_needed.then_some(name));
-    let features: Vec<&'static str> = features.collect();
+    let mut flags = Vec::new();
+    if skip_locked {
+        flags.push("skip_locked");
+    }
+    if endings.iter().any(|ending| ending.state == State::Dead) {
+        flags.push("dead");
+    }
+    let query = if endings
+        .iter()
+        .all(|ending| ending.state == State::Completed)
+    {
+        complete_query(endings, &flags)
+    } else {
+        settle_query(endings, &flags)
+    };
+    let rows = committed(query.fetch_all(connection).await)?;
+    Settled::read(&rows, row::fence)
+}
+
+fn complete_query(endings: &[Ending], flags: &[&'static str]) -> PgQuery {
     let (ids, attempts, leases) = columns(endings.iter().map(|ending| ending.fence));
-    let query = query(SETTLE.postgres(&features).sql)
+    let any_queue = vec![None::<String>; endings.len()];
+    query(COMPLETE.postgres(flags).sql)
+        .bind(ids)
+        .bind(attempts)
+        .bind(leases)
+        .bind(all(endings, |ending| ending.result.clone()))
+        .bind(any_queue)
+        .bind(kept_scope(State::Completed))
+}
+
+fn settle_query(endings: &[Ending], flags: &[&'static str]) -> PgQuery {
+    let (ids, attempts, leases) = columns(endings.iter().map(|ending| ending.fence));
+    query(SETTLE.postgres(flags).sql)
         .bind(ids)
         .bind(attempts)
         .bind(leases)
@@ -220,9 +243,7 @@ async fn apply(
         .bind(all(endings, |ending| i64::from(ending.group_limit)))
         .bind(all(endings, |ending| ending.is_lone_loss))
         .bind(all(endings, |ending| ending.result.clone()))
-        .bind(kept_scope(State::Cancelled));
-    let rows = committed(query.fetch_all(connection).await)?;
-    Settled::read(&rows, row::fence)
+        .bind(kept_scope(State::Cancelled))
 }
 
 fn all<C>(endings: &[Ending], of: impl Fn(&Ending) -> C) -> Vec<C> {

@@ -53,30 +53,30 @@ WITH given AS (
 ), announced AS ( --? dead
     INSERT INTO stanchion_store.feed (topic, key, version, kind) --? dead
     SELECT 'job', id::text, attempt, 'updated' FROM ended WHERE state = 'dead' --? dead
-), requeued AS ( --? requeues
-    UPDATE stanchion_jobs.jobs AS j --? requeues
-    SET state = g.state, --? requeues
-        run_at = CASE --? requeues
-            WHEN g.delay_us IS NULL THEN j.run_at --? requeues
-            ELSE clock_timestamp() + g.delay_us * interval '1 microsecond' --? requeues
-        END, --? requeues
-        failures = j.failures + g.is_failure::integer, lost_leases = j.lost_leases + g.is_lost::integer, --? requeues
-        alone = g.is_crash OR (j.alone AND NOT g.clears_input), --? requeues
-        group_limit = CASE WHEN g.is_crash THEN g.group_limit ELSE j.group_limit END, --? requeues
-        lone_losses = CASE WHEN g.clears_input THEN 0 ELSE j.lone_losses + g.is_lone_loss::integer END, --? requeues
-        returned = g.delay_us IS NULL AND g.state = 'waiting' AND NOT (g.is_crash OR (j.alone AND NOT g.clears_input)), --? requeues
-        lease = NULL, leased_until = NULL, started_at = NULL, group_size = 1, --? requeues
-        attempts = stanchion_jobs.with_attempt( --? requeues
-            j.attempts, j.attempt, j.worker, j.started_at, clock_timestamp(), g.reason, g.message --? requeues
-        ) --? requeues
-    FROM given AS g JOIN stanchion_jobs.jobs AS old ON old.id = ANY (ARRAY[g.id]) --? requeues
-    WHERE j.id = ANY (ARRAY[g.id]) AND j.attempt IS NOT DISTINCT FROM g.attempt AND j.lease IS NOT DISTINCT FROM g.lease --? requeues
-        AND g.state IN ('waiting', 'parked') AND NOT j.cancel_requested --? requeues
-    RETURNING j.id, j.attempt, g.lease, j.queue, j.input, old.alone, g.is_crash, g.crashes, g.clears_input --? requeues
+), requeued AS (
+    UPDATE stanchion_jobs.jobs AS j
+    SET state = g.state,
+        run_at = CASE
+            WHEN g.delay_us IS NULL THEN j.run_at
+            ELSE clock_timestamp() + g.delay_us * interval '1 microsecond'
+        END,
+        failures = j.failures + g.is_failure::integer, lost_leases = j.lost_leases + g.is_lost::integer,
+        alone = g.is_crash OR (j.alone AND NOT g.clears_input),
+        group_limit = CASE WHEN g.is_crash THEN g.group_limit ELSE j.group_limit END,
+        lone_losses = CASE WHEN g.clears_input THEN 0 ELSE j.lone_losses + g.is_lone_loss::integer END,
+        returned = g.delay_us IS NULL AND g.state = 'waiting' AND NOT (g.is_crash OR (j.alone AND NOT g.clears_input)),
+        lease = NULL, leased_until = NULL, started_at = NULL, group_size = 1,
+        attempts = stanchion_jobs.with_attempt(
+            j.attempts, j.attempt, j.worker, j.started_at, clock_timestamp(), g.reason, g.message
+        )
+    FROM given AS g JOIN stanchion_jobs.jobs AS old ON old.id = ANY (ARRAY[g.id])
+    WHERE j.id = ANY (ARRAY[g.id]) AND j.attempt IS NOT DISTINCT FROM g.attempt AND j.lease IS NOT DISTINCT FROM g.lease
+        AND g.state IN ('waiting', 'parked') AND NOT j.cancel_requested
+    RETURNING j.id, j.attempt, g.lease, j.queue, j.input, old.alone, g.is_crash, g.crashes, g.clears_input
 ), settled AS (
     SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, concurrency_key IS NOT NULL AS frees_place FROM ended
-    UNION ALL --? requeues
-    SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, false FROM requeued --? requeues
+    UNION ALL
+    SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, false FROM requeued
 ), suspected AS (
     INSERT INTO stanchion_jobs.suspects AS s (input, crashes, last_at)
     SELECT input, greatest(sum(crashes), 1), clock_timestamp()

@@ -2,9 +2,12 @@ use stanchion_testkit::{Database, Plan, Postgres as Server, full_scan};
 
 use super::claim::{CLAIM, CLAIM_SUSPECTED, HAS_SUSPECTED, HOLD, RENEW, REQUEUE_SKIPPED, START};
 use super::depth::DEPTH;
-use super::enqueue::{ENQUEUE, OWNERS};
+use super::enqueue::{ENQUEUE, ENQUEUE_UNIQUE, OWNERS};
 use super::prune::{PRUNE, PRUNE_SUSPECTED};
-use super::read::{ENDED, HOLDERS, RECENT, RUNNING, SUMMARIES, THROUGHPUT, UNFINISHED};
+use super::read::{
+    DEAD_AFTER, DEAD_BY_ID, ENDED, HOLDERS, RECENT, RUNNING, THROUGHPUT, UNFINISHED,
+    UNFINISHED_AFTER, UNFINISHED_BY_ID,
+};
 use super::requeue::{DEAD, REQUEUE};
 use super::reschedule::{PARKED_KINDS, REWIND_LEASES, REWIND_WAITING, RUN_NOW};
 use super::settle::{CANCEL, COMPLETE, DISCARD, EXPIRED, PROLONG, SETTLE, STATE, UNPARK};
@@ -52,20 +55,17 @@ fn batches() -> Vec<(&'static str, &'static str)> {
     vec![
         (START, "jobs_pkey"),
         (RENEW, "jobs_pkey"),
-        (COMPLETE, "jobs_pkey"),
+        (COMPLETE.postgres(&[]).sql, "jobs_pkey"),
+        (COMPLETE.postgres(&["skip_locked"]).sql, "jobs_pkey"),
         (RUNNING, "jobs_pkey"),
-        (SETTLE.postgres(&["requeues", "dead"]).sql, "jobs_pkey"),
         (SETTLE.postgres(&[]).sql, "jobs_pkey"),
+        (SETTLE.postgres(&["dead"]).sql, "jobs_pkey"),
         (SETTLE.postgres(&["skip_locked"]).sql, "jobs_pkey"),
-        (
-            SETTLE.postgres(&["skip_locked", "requeues"]).sql,
-            "jobs_pkey",
-        ),
         (CANCEL.postgres(&[]).sql, "jobs_pkey"),
         (CANCEL.postgres(&["skip_locked"]).sql, "jobs_pkey"),
         (DISCARD, "history_pkey"),
-        (ENQUEUE.postgres(&["spare"]).sql, "Function Scan on g"),
-        (ENQUEUE.postgres(&["unique"]).sql, "Function Scan on g"),
+        (ENQUEUE.postgres(&[]).sql, "Function Scan on g"),
+        (ENQUEUE_UNIQUE.postgres(&[]).sql, "Function Scan on g"),
     ]
 }
 
@@ -113,14 +113,15 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (PRUNE.postgres(&["done"]).sql, "history_completed"),
         (PRUNE.postgres(&[]).sql, "history_ended"),
         (DEAD, "Scan using history_"),
-        (SUMMARIES.postgres(&[]).sql, "jobs_pkey"),
-        (SUMMARIES.postgres(&["ids"]).sql, "jobs_pkey"),
-        (SUMMARIES.postgres(&["dead"]).sql, "history_by_state"),
-        (SUMMARIES.postgres(&["dead", "ids"]).sql, "history_"),
+        (UNFINISHED_AFTER, "jobs_pkey"),
+        (UNFINISHED_BY_ID, "jobs_pkey"),
+        (DEAD_AFTER, "history_by_state"),
+        (DEAD_BY_ID, "history_"),
         (UNFINISHED.postgres(&["before", "within"]).sql, "jobs_pkey"),
         (ENDED.postgres(&["before", "within"]).sql, "history_pkey"),
         (UNFINISHED.postgres(&["id"]).sql, "jobs_pkey"),
         (UNFINISHED.postgres(&["before"]).sql, "jobs_pkey"),
+        (UNFINISHED.postgres(&["before", "blocked"]).sql, "jobs_pkey"),
         (ENDED.postgres(&["id"]).sql, "history_pkey"),
         (ENDED.postgres(&["before"]).sql, "history_pkey"),
     ]

@@ -10,7 +10,7 @@ SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_lea
         LIMIT 1
     ) AS blocked_by
 FROM stanchion_jobs.jobs AS j
-CROSS JOIN LATERAL (SELECT (run_at = {never} AND concurrency_since <= statement_timestamp()) IS TRUE AS blocked) AS line
+CROSS JOIN LATERAL (SELECT (run_at = {never} AND concurrency_since <= statement_timestamp()) AS blocked) AS line
 WHERE true
     AND id = :id --? id
     AND id < :before --? before
@@ -20,7 +20,6 @@ WHERE true
     AND kind = :kind --? kind
     AND input = :input --? input
     AND concurrency_key = :concurrency_key --? concurrency_key
-    AND blocked --? blocked
-    AND NOT blocked --? unblocked
+    AND blocked = :blocked --? blocked
 ORDER BY id DESC
 LIMIT :limit

@@ -6,8 +6,8 @@ FROM stanchion_jobs_history
 WHERE true
     AND id = :id --? id
     AND id < :before --? before
-    AND state = :state AND state <> 'completed' --? state !done
-    AND state = :state --? state done
+    AND state = :state --? state
+    AND state <> 'completed' --? unsuccessful
     AND queue = :queue --? queue
     AND instr(:within, ' ' || queue || ' ') > 0 --? within
     AND kind = :kind --? kind

@@ -1,4 +1,4 @@
-use rusqlite::{Connection, OptionalExtension as _, ToSql};
+use rusqlite::{Connection, OptionalExtension as _, params};
 use stanchion_kernel::Timestamp;
 use stanchion_store::{Statement, StoreError};
 
@@ -11,7 +11,6 @@ use crate::backend::page::sorted;
 use crate::backend::requeue::{DeadLetter, RequeuedLetter, plan};
 use crate::backend::row;
 use crate::backend::{Changed, Requeue, Retention, micros};
-use crate::error::corrupt;
 use crate::model::JobId;
 use crate::states::State;
 
@@ -19,7 +18,10 @@ pub(super) const DEAD: &str = include_str!("dead.sql");
 pub(super) const DISCARD: &str =
     "UPDATE stanchion_jobs_history SET state = 'cancelled', finished_at_us = ?2
     WHERE id = ?1 AND state = 'dead' RETURNING unique_key, unique_scope";
-pub(super) static OLD: Statement = Statement::new("jobs_old", include_str!("old.sql"));
+pub(super) const OLD_COMPLETED: &str = "SELECT id, unique_key FROM stanchion_jobs_history
+    WHERE state = 'completed' AND finished_at_us < ?1 LIMIT ?2";
+pub(super) const OLD_UNSUCCESSFUL: &str = "SELECT id, unique_key FROM stanchion_jobs_history
+    WHERE state = ?3 AND state <> 'completed' AND finished_at_us < ?1 LIMIT ?2";
 pub(super) static REQUEUE_DEAD: Statement =
     with_never("jobs_requeue_dead", include_str!("requeue_dead.sql"));
 pub(super) const RESET_CRASHES: &str = include_str!("reset_crashes.sql");
@@ -89,22 +91,14 @@ fn prune_state(
     before: i64,
     limit: u64,
 ) -> Result<u64, StoreError> {
-    let is_done = state == State::Completed;
-    let rendered = OLD.sqlite(if is_done { &["done"] } else { &[] });
-    let mut old = connection.prepare_cached(rendered.sql)?;
-    for parameter in rendered.parameters {
-        let name = format!(":{parameter}");
-        let at = old.parameter_index(&name)?;
-        let at = at.ok_or_else(|| corrupt(format!("no parameter `{name}`")))?;
-        let value: &dyn ToSql = match *parameter {
-            "before" => &before,
-            "state" => &state.as_str(),
-            "limit" => &i64::try_from(limit).unwrap_or(i64::MAX),
-            other => return Err(corrupt(format!("unknown parameter `{other}`"))),
-        };
-        old.raw_bind_parameter(at, value)?;
-    }
-    let mut rows = old.raw_query();
+    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+    let (sql, values) = if state == State::Completed {
+        (OLD_COMPLETED, params![before, limit])
+    } else {
+        (OLD_UNSUCCESSFUL, params![before, limit, state.as_str()])
+    };
+    let mut old = connection.prepare_cached(sql)?;
+    let mut rows = old.query(values)?;
     let mut found: Vec<([u8; 16], Option<Vec<u8>>)> = Vec::new();
     while let Some(row) = rows.next()? {
         found.push((row.get(0)?, row.get(1)?));

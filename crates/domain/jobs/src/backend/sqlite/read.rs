@@ -17,8 +17,19 @@ use crate::states::State;
 pub(super) static UNFINISHED: Statement =
     with_never("jobs_unfinished", include_str!("unfinished.sql"));
 pub(super) static ENDED: Statement = Statement::new("jobs_ended", include_str!("ended.sql"));
-pub(super) static SUMMARIES: Statement =
-    Statement::new("jobs_summaries", include_str!("summaries.sql"));
+pub(super) const UNFINISHED_BY_ID: &str =
+    "SELECT id, queue, kind, state, input, failures, concurrency_key, NULL
+    FROM stanchion_jobs_jobs WHERE id = ?1 LIMIT ?2";
+pub(super) const UNFINISHED_AFTER: &str =
+    "SELECT id, queue, kind, state, input, failures, concurrency_key, NULL
+    FROM stanchion_jobs_jobs WHERE id > ?1 ORDER BY id LIMIT ?2";
+pub(super) const DEAD_BY_ID: &str =
+    "SELECT id, queue, kind, state, input, failures, concurrency_key, reason
+    FROM stanchion_jobs_history WHERE state = 'dead' AND id = ?1 LIMIT ?2";
+pub(super) const DEAD_AFTER: &str =
+    "SELECT id, queue, kind, state, input, failures, concurrency_key, reason
+    FROM stanchion_jobs_history WHERE state = 'dead' AND state <> 'completed' AND id > ?1
+    ORDER BY id LIMIT ?2";
 pub(super) static DEPTH: Statement = with_never("jobs_depth", include_str!("depth.sql"));
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
@@ -51,12 +62,12 @@ fn find(
     search: &Search,
 ) -> Result<Vec<JobRow>, StoreError> {
     let mut jobs = Vec::new();
-    for (statement, is_included) in [
-        (&UNFINISHED, search.includes_unfinished()),
-        (&ENDED, search.includes_ended()),
+    for (statement, flags) in [
+        (&UNFINISHED, search.unfinished_flags()),
+        (&ENDED, search.ended_flags()),
     ] {
-        if is_included {
-            let rendered = statement.sqlite(&search.features());
+        if let Some(flags) = flags {
+            let rendered = statement.sqlite(&flags);
             let mut statement = connection.prepare_cached(rendered.sql)?;
             bind(&mut statement, rendered, now, search)?;
             let mut rows = statement.raw_query();
@@ -93,6 +104,7 @@ fn bind(
             "reason" => &filter.reason.map(Reason::as_str),
             "input" => &filter.input.map(|input| input.0),
             "concurrency_key" => &filter.concurrency_key.as_ref().map(ConcurrencyKey::as_str),
+            "blocked" => &filter.blocked,
             "limit" => &search.limit,
             "now" => &now.as_micros(),
             other => return Err(corrupt(format!("unknown parameter `{other}`"))),
@@ -103,7 +115,12 @@ fn bind(
 }
 
 pub(super) fn summaries(connection: &Connection, scan: &Scan) -> Result<Vec<Summary>, StoreError> {
-    let mut statement = connection.prepare_cached(SUMMARIES.sqlite(&scan.features()).sql)?;
+    let mut statement = connection.prepare_cached(match (&scan.range, scan.dead) {
+        (Range::Ids(_), false) => UNFINISHED_BY_ID,
+        (Range::After(..), false) => UNFINISHED_AFTER,
+        (Range::Ids(_), true) => DEAD_BY_ID,
+        (Range::After(..), true) => DEAD_AFTER,
+    })?;
     let searches = match &scan.range {
         Range::Ids(ids) => sorted(ids).into_iter().map(|id| (id.0, 1)).collect(),
         Range::After(after, limit) => vec![(after.map(|id| id.0).unwrap_or_default(), *limit)],

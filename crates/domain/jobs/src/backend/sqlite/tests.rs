@@ -1,9 +1,13 @@
 use stanchion_testkit::{SqliteFile, small_or_large};
 
 use super::history::{
-    DEAD, DELETE_ENDED, DISCARD, OLD, PRUNE_SUSPECTED, REQUEUE_DEAD, RESET_CRASHES, RETAKE_KEY,
+    DEAD, DELETE_ENDED, DISCARD, OLD_COMPLETED, OLD_UNSUCCESSFUL, PRUNE_SUSPECTED, REQUEUE_DEAD,
+    RESET_CRASHES, RETAKE_KEY,
 };
-use super::read::{DEPTH, ENDED, HOLDERS, RECENT, RUNNING, SUMMARIES, THROUGHPUT, UNFINISHED};
+use super::read::{
+    DEAD_AFTER, DEAD_BY_ID, DEPTH, ENDED, HOLDERS, RECENT, RUNNING, THROUGHPUT, UNFINISHED,
+    UNFINISHED_AFTER, UNFINISHED_BY_ID,
+};
 use super::{admission, claim, enqueue, rates, reschedule, settle};
 use crate::backend::plans::{ROWS, migrated};
 
@@ -77,6 +81,12 @@ fn statements() -> Vec<&'static str> {
         PRUNE_SUSPECTED,
         RETAKE_KEY,
         REQUEUE_DEAD.sqlite(&[]).sql,
+        OLD_COMPLETED,
+        OLD_UNSUCCESSFUL,
+        UNFINISHED_BY_ID,
+        UNFINISHED_AFTER,
+        DEAD_BY_ID,
+        DEAD_AFTER,
         RECENT,
         RUNNING,
         super::FIRE,
@@ -92,10 +102,7 @@ fn statements() -> Vec<&'static str> {
     for features in features {
         statements.extend([&UNFINISHED, &ENDED].map(|search| search.sqlite(features).sql));
     }
-    statements.extend([&["done"][..], &[]].map(|features| OLD.sqlite(features).sql));
-    for features in [&[][..], &["ids"], &["dead"], &["dead", "ids"]] {
-        statements.push(SUMMARIES.sqlite(features).sql);
-    }
+    statements.push(ENDED.sqlite(&["state", "unsuccessful"]).sql);
     statements
 }
 

@@ -7,7 +7,7 @@ SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_lea
         ORDER BY holder.concurrency_since_us, holder.id
         LIMIT 1
     ), NULL)
-FROM (SELECT *, (run_at_us = {never} AND concurrency_since_us <= :now) IS TRUE AS blocked FROM stanchion_jobs_jobs) AS j
+FROM (SELECT *, (run_at_us = {never} AND concurrency_since_us <= :now) AS blocked FROM stanchion_jobs_jobs) AS j
 WHERE true
     AND id = :id --? id
     AND id < :before --? before
@@ -17,7 +17,6 @@ WHERE true
     AND kind = :kind --? kind
     AND input = :input --? input
     AND concurrency_key = :concurrency_key --? concurrency_key
-    AND blocked --? blocked
-    AND NOT blocked --? unblocked
+    AND blocked = :blocked --? blocked
 ORDER BY id DESC
 LIMIT :limit
