@@ -1,11 +1,12 @@
+use stanchion_store::StoreError;
 use stanchion_store::postgres::{Executor, query, query_scalar};
-use stanchion_store::{Statement, StoreError};
 
 use super::convert::committed;
 use crate::backend::{Retention, micros};
 use crate::states::State;
 
-pub(super) static PRUNE: Statement = Statement::new("jobs_prune", include_str!("prune.sql"));
+pub(super) const PRUNE_COMPLETED: &str = include_str!("prune_completed.sql");
+pub(super) const PRUNE_UNSUCCESSFUL: &str = include_str!("prune_unsuccessful.sql");
 pub(super) const PRUNE_SUSPECTED: &str = include_str!("prune_suspected.sql");
 
 /// Deletes up to `limit` old jobs, and returns their number. Also deletes old suspected inputs.
@@ -16,15 +17,15 @@ pub(super) async fn prune(
 ) -> Result<u64, StoreError> {
     let mut pruned = 0;
     for (state, keep) in keep.by_state() {
-        let rendered = PRUNE.postgres(if state == State::Completed {
-            &["done"]
+        let left = i64::from(limit).saturating_sub(pruned);
+        let query = if state == State::Completed {
+            query_scalar(PRUNE_COMPLETED).bind(micros(keep)).bind(left)
         } else {
-            &[]
-        });
-        let query = query_scalar(rendered.sql)
-            .bind(state.as_str())
-            .bind(micros(keep))
-            .bind(i64::from(limit).saturating_sub(pruned));
+            query_scalar(PRUNE_UNSUCCESSFUL)
+                .bind(micros(keep))
+                .bind(left)
+                .bind(state.as_str())
+        };
         let deleted: i64 = committed(query.fetch_one(&mut *connection).await)?;
         pruned += deleted;
     }

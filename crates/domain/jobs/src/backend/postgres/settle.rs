@@ -193,20 +193,14 @@ async fn apply(
     if endings.is_empty() {
         return Settled::read(&[], row::fence);
     }
-    let mut flags = Vec::new();
-    if skip_locked {
-        flags.push("skip_locked");
-    }
-    if endings.iter().any(|ending| ending.state == State::Dead) {
-        flags.push("dead");
-    }
+    let flags: &[&str] = if skip_locked { &["skip_locked"] } else { &[] };
     let query = if endings
         .iter()
         .all(|ending| ending.state == State::Completed)
     {
-        complete_query(endings, &flags)
+        complete_query(endings, flags)
     } else {
-        settle_query(endings, &flags)
+        settle_query(endings, flags)
     };
     let rows = committed(query.fetch_all(connection).await)?;
     Settled::read(&rows, row::fence)

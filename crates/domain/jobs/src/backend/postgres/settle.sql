@@ -50,9 +50,9 @@ WITH given AS (
     WHERE e.unique_key IS NOT NULL
         AND e.unique_scope < CASE WHEN e.is_cancelled THEN :kept_if_cancelled ELSE e.kept_scope END
         AND u.key = ANY (ARRAY[e.unique_key::bytea]) AND u.job IS NOT DISTINCT FROM e.id
-), announced AS ( --? dead
-    INSERT INTO stanchion_store.feed (topic, key, version, kind) --? dead
-    SELECT 'job', id::text, attempt, 'updated' FROM ended WHERE state = 'dead' --? dead
+), announced AS (
+    INSERT INTO stanchion_store.feed (topic, key, version, kind)
+    SELECT 'job', id::text, attempt, 'updated' FROM ended WHERE state = 'dead'
 ), requeued AS (
     UPDATE stanchion_jobs.jobs AS j
     SET state = g.state,

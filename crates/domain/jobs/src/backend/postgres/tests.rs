@@ -3,7 +3,7 @@ use stanchion_testkit::{Database, Plan, Postgres as Server, full_scan};
 use super::claim::{CLAIM, CLAIM_SUSPECTED, HAS_SUSPECTED, HOLD, RENEW, REQUEUE_SKIPPED, START};
 use super::depth::DEPTH;
 use super::enqueue::{ENQUEUE, ENQUEUE_UNIQUE, OWNERS};
-use super::prune::{PRUNE, PRUNE_SUSPECTED};
+use super::prune::{PRUNE_COMPLETED, PRUNE_SUSPECTED, PRUNE_UNSUCCESSFUL};
 use super::read::{
     DEAD_AFTER, DEAD_BY_ID, ENDED, HOLDERS, RECENT, RUNNING, THROUGHPUT, UNFINISHED,
     UNFINISHED_AFTER, UNFINISHED_BY_ID,
@@ -59,7 +59,6 @@ fn batches() -> Vec<(&'static str, &'static str)> {
         (COMPLETE.postgres(&["skip_locked"]).sql, "jobs_pkey"),
         (RUNNING, "jobs_pkey"),
         (SETTLE.postgres(&[]).sql, "jobs_pkey"),
-        (SETTLE.postgres(&["dead"]).sql, "jobs_pkey"),
         (SETTLE.postgres(&["skip_locked"]).sql, "jobs_pkey"),
         (CANCEL.postgres(&[]).sql, "jobs_pkey"),
         (CANCEL.postgres(&["skip_locked"]).sql, "jobs_pkey"),
@@ -110,8 +109,8 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (HOLDERS, "jobs_leased"),
         (REQUEUE.postgres(&[]).sql, "Index Scan using history_"),
         (PRUNE_SUSPECTED, "suspects_by_age"),
-        (PRUNE.postgres(&["done"]).sql, "history_completed"),
-        (PRUNE.postgres(&[]).sql, "history_ended"),
+        (PRUNE_COMPLETED, "history_completed"),
+        (PRUNE_UNSUCCESSFUL, "history_ended"),
         (DEAD, "Scan using history_"),
         (UNFINISHED_AFTER, "jobs_pkey"),
         (UNFINISHED_BY_ID, "jobs_pkey"),

@@ -1,13 +1,12 @@
+-- The state implies `<> 'completed'`, but the partial index needs that condition as a literal.
 WITH pruned AS (
     DELETE FROM stanchion_jobs.history
     WHERE id = ANY (ARRAY(
         SELECT id FROM stanchion_jobs.history
-        WHERE state = $1 AND finished_at < statement_timestamp() - $2 * interval '1 microsecond'
-            -- Each partial index needs its condition as a literal.
-            AND state = 'completed' --? done
-            AND state <> 'completed' --? !done
+        WHERE state = $3 AND state <> 'completed'
+            AND finished_at < statement_timestamp() - $1 * interval '1 microsecond'
         ORDER BY finished_at
-        LIMIT $3
+        LIMIT $2
         FOR UPDATE SKIP LOCKED
     ))
     RETURNING id, unique_key
