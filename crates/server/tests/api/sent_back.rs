@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion::modules::api;
-use stanchion_testkit::{Fetch as _, Pending as _, id_of, in_repository};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of};
 
 use crate::shop::Shop;
 use crate::world::{header, merged};
@@ -26,31 +26,6 @@ const STRICT: [&str; 7] = [
     "/v1/queues/{queue}/rate",
     // A response has only the origin of the URL, which must not replace the URL.
     "/v1/webhooks/{name}",
-];
-
-/// Fields that responses have gained since 0.2.0, which that release accepts or which a client gets only on request, or after
-/// setting them.
-const HARMLESS_TO_0_2: [(&str, &str); 20] = [
-    ("/v1/categories/{key}", "/locale"),
-    ("/v1/categories/{key}", "/rule"),
-    ("/v1/categories/{key}", "/translations"),
-    ("/v1/limits/{name}", "/quota"),
-    ("/v1/locations/{code}", "/public"),
-    ("/v1/products/{product}", "/labels"),
-    ("/v1/products/{product}", "/locale"),
-    ("/v1/products/{product}", "/market"),
-    ("/v1/products/{product}", "/translations"),
-    ("/v1/products/{product}", "/variants/*/locale"),
-    ("/v1/products/{product}", "/variants/*/lowest_prior_price"),
-    ("/v1/products/{product}", "/variants/*/market"),
-    ("/v1/products/{product}", "/variants/*/markets"),
-    ("/v1/shop", "/product_url"),
-    ("/v1/stock-settings", "/order_url"),
-    ("/v1/stock-settings", "/safety_stock"),
-    ("/v1/variants/{id}", "/locale"),
-    ("/v1/variants/{id}", "/lowest_prior_price"),
-    ("/v1/variants/{id}", "/market"),
-    ("/v1/variants/{id}", "/markets"),
 ];
 
 fn current_document() -> Value {
@@ -369,26 +344,4 @@ async fn an_import_ignores_and_reports_the_unknown_fields_of_a_response() {
         let error = &report["reason"]["invalid"][0];
         assert_eq!(error["pointer"], pointer, "{report}");
     }
-}
-
-/// Release 0.2.0 rejects every unknown field. Delete this test in 0.4, which no longer runs beside it.
-#[test]
-fn no_response_that_is_sent_back_has_a_field_that_0_2_rejects() {
-    let file = in_repository("compatibility/releases/0.2.0/openapi.json");
-    let released: Value = serde_json::from_str(&std::fs::read_to_string(file).unwrap()).unwrap();
-    let current = current_document();
-    let mut added = Vec::new();
-    for resource in resources(&released) {
-        let known = response_fields(&released, resource);
-        assert!(!known.is_empty(), "{resource}");
-        for field in response_fields(&current, resource).difference(&known) {
-            let (parent, _name) = field.rsplit_once('/').unwrap();
-            let parent = parent.trim_end_matches("/*");
-            let is_in_new_field = !parent.is_empty() && !known.contains(parent);
-            if !is_in_new_field && !HARMLESS_TO_0_2.contains(&(resource, field.as_str())) {
-                added.push(format!("{resource} has {field}"));
-            }
-        }
-    }
-    assert!(added.is_empty(), "see compatibility/README.md: {added:#?}");
 }

@@ -2,7 +2,6 @@
 
 mod new_features;
 mod orders;
-mod translations;
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
