@@ -1,8 +1,8 @@
 //! The record of changes, bulk changes, and undo.
 //!
 //! An [`Action`] is one thing that an author does, such as a save or an import. The handle that [`Catalog::acting`] returns records each
-//! of its writes under that action, in the write's own transaction. Any other handle records nothing, and neither does a server of release
-//! 0.1. The history can therefore have gaps, so an undo resets a field only if that still has the value that the action gave it, and if the
+//! of its writes under that action, in the write's own transaction. Any other handle records nothing, and neither does a change
+//! through SQL. The history can therefore have gaps, so an undo resets a field only if that still has the value that the action gave it, and if the
 //! history has no later decision about it.
 //!
 //! A bulk change and an undo are both a [`Task`]. Its preview and its [`Run`] load and plan the products in the same way, one [`Batch`]

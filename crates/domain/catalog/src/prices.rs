@@ -4,7 +4,7 @@
 //! with the time at which it will change. When that time has come, one server touches the variant and announces its product like any other
 //! change. Nothing is scheduled in memory, so a boundary that passes during downtime, or after a backup was taken, is not missed.
 //!
-//! Sales in markets are JSON, so the server computes their next date, `markets_change_at`. A write by release 0.2 changes neither.
+//! Sales in markets are JSON, so the server computes their next date, `markets_change_at`.
 
 pub(crate) mod history;
 pub(crate) mod prior;

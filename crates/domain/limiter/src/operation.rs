@@ -185,7 +185,7 @@ impl Response {
 
 /// The bucket of a key.
 pub(crate) fn bucket_of(limit: &Limit, key: &str) -> BucketRef {
-    // Release 0.2 cannot read the row of a quota, so it must not find one under the key of its bucket.
+    // The label is part of the stored key, so without it every quota would start again.
     let label = limit.quota().map_or("", |_| "#quota");
     BucketRef {
         // The name of a limit has no colon.

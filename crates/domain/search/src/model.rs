@@ -240,7 +240,7 @@ pub(crate) struct Plan {
     /// Index of the word that names a type of product.
     pub(crate) type_word: Option<usize>,
     pub(crate) type_rule: TypeRule,
-    /// Index of the word for which marketing tags do not count as labels. Release 0.2 neither writes nor reads it.
+    /// Index of the word for which marketing tags do not count as labels.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) ignores_tags_for: Option<usize>,
 }

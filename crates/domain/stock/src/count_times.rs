@@ -13,7 +13,7 @@ use crate::{Stock, StockRow};
 
 pub(crate) const READ: &str = "SELECT location, CASE WHEN counted_at = stopped_at THEN shelf_counted_at ELSE counted_at END AS counted_at
     FROM stanchion_stock.last_counts WHERE sku = $1 AND epoch = $2";
-/// `counted_at` is the later one of the two times, as release 0.2 expects.
+/// `counted_at` is the later one of the two times.
 const REPLACE: &str = "INSERT INTO stanchion_stock.last_counts AS c (sku, epoch, location, shelf_counted_at, counted_at)
     VALUES ($1, $2, $3, timestamptz 'epoch' + $4, timestamptz 'epoch' + $4) --? postgres
     VALUES ($1, $2, $3, $4, $4) --? !postgres

@@ -17,7 +17,7 @@ pub(crate) const VALUE: &str =
 const GET: &str =
     "SELECT low_stock, safety_stock, version, is_applied, coalesce(recheck_at <= now(), false) AS is_due
     FROM stanchion_stock.settings WHERE id = 1";
-/// Repeating a safety stock copies it again, because release 0.2 creates rows without it.
+/// Repeating a safety stock copies it again, which repairs the rows that the audit finds without it.
 const SET: &str = "INSERT INTO stanchion_stock.settings AS s (id, low_stock, safety_stock, version, is_applied, recheck_at)
     VALUES (1, $1, coalesce($3, 0), 1, false, now() + $2)
     ON CONFLICT (id) DO UPDATE SET low_stock = excluded.low_stock, safety_stock = coalesce($3, s.safety_stock),

@@ -91,8 +91,6 @@ pub(crate) struct Position {
     number: i64,
     name: String,
     pub sku: String,
-    /// Cursors of release 0.2 lack it.
-    #[serde(default)]
     product_id: Uuid,
 }
 

@@ -71,7 +71,7 @@ pub(crate) fn keep_omitted(sent: &str, stored: Option<&str>) -> Result<String, P
             merged.job.entry(field).or_insert(value);
         }
     }
-    // Release 0.2 would skip the schedule for this field, even after its key was removed.
+    // A removed concurrency key leaves no trace in the definition.
     merged
         .job
         .retain(|field, value| field != "concurrency" || value.get() != "null");

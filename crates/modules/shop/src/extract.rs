@@ -126,7 +126,7 @@ impl CategoryQuery {
         Ok(())
     }
 
-    /// Omits the details unless they were requested. Release 0.2 would reject them in a response that is sent back.
+    /// Omits the details unless they were requested.
     pub fn view(self, category: Category) -> CategoryView {
         if self.details {
             category.view_with_details()

@@ -100,7 +100,6 @@ async fn a_quota_is_shown_on_request_and_survives_being_sent_back(world: World) 
         .ok()
         .await;
     assert_eq!(stored["quota"], quota);
-    // This is the limit that release 0.2 sees.
     let plain = shop.get(PLAN).await;
     assert_eq!(plain.get("quota"), None);
     assert_eq!(
@@ -124,7 +123,7 @@ async fn a_quota_is_shown_on_request_and_survives_being_sent_back(world: World) 
         shop.get("/v1/limits?details=true").await["items"][0],
         detailed
     );
-    // Release 0.2 ignores every parameter of these routes.
+    // These routes have always ignored unknown parameters.
     assert_eq!(
         shop.get("/v1/limits/plan?details=true&cache=1").await,
         detailed

@@ -40,7 +40,7 @@ pub struct Person {
 }
 
 impl Person {
-    /// Whether the person has a password. That of a group's member, which only release 0.2 can set, does not count.
+    /// Whether the person has a password. That of a group's member, which a rollback to 0.2 can have left, does not count.
     pub fn has_password(&self) -> bool {
         self.password_hash.is_some() && self.group.is_none()
     }
@@ -128,7 +128,7 @@ pub struct ListedSession {
     pub public_id: Uuid,
     /// Whether it is the caller's session.
     pub is_current: bool,
-    /// Address from which it was started; `None` if release 0.2 has started it.
+    /// Address from which it was started, if it is known.
     pub address: Option<String>,
     /// The `User-Agent` that has started it, if it is known.
     pub user_agent: Option<String>,

@@ -192,7 +192,7 @@ impl Diff {
         diff
     }
 
-    /// Leaves out the translations, which stay in the deleted product's row. They thus return even if release 0.2 deletes or restores it.
+    /// Leaves out the translations, which stay in the deleted product's row. They return when it is restored.
     pub(crate) fn of_deletion(product: &Product) -> Self {
         let mut diff = Self::between(&flatten(&product.fields), &Values::new());
         diff.currency = Some(product.currency().to_owned());

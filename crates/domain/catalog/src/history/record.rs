@@ -150,7 +150,7 @@ impl Catalog {
 
 /// Returns the id that stands for a category within an action, because an undo goes through the action by product id.
 ///
-/// Release 0.2 can undo only a category with the nil UUID. But one upload can translate many categories, so a change of translations
+/// That is usually the nil UUID. But one upload can translate many categories, so a change of translations
 /// alone gets an id from the key, far below those of products.
 fn category_id(key: &str, diff: &Diff) -> Uuid {
     if diff

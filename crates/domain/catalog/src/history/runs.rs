@@ -78,8 +78,8 @@ pub(crate) static CANCEL: Statement = statement(
 pub struct Task {
     /// Whether it may delete products that have units. An undo never may.
     pub can_write_off: bool,
-    /// Whether it must not stop tracking a variant. Only an undo could, so release 0.2 still runs the bulk changes of the same author.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    /// Whether it must not stop tracking a variant. Only an undo could.
+    #[serde(default)]
     pub(super) keeps_tracking: bool,
     pub(super) operation: BulkOperation,
     pub(super) unchanged_since: Option<Timestamp>,

@@ -1,7 +1,7 @@
 //! The translated texts of a product or a category.
 //!
 //! Each text is stored with a hash of the original from which it was translated. Whether it is outdated is thus computed on reading, and
-//! stays right even if release 0.2, which knows no translations, edits the original.
+//! stays right whichever write changes the original.
 
 use std::collections::BTreeMap;
 

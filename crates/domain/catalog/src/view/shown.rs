@@ -407,8 +407,7 @@ impl<'a> ShownVariant<'a> {
         }
     }
 
-    /// Like [`ShownVariant::view`], but an editor also gets `markets`. Clients must ask for them, because release 0.2 rejects a response
-    /// that is sent back with them.
+    /// Like [`ShownVariant::view`], but an editor also gets `markets`. Clients must ask for them.
     pub fn view_with_markets(&self) -> VariantView {
         let mut view = self.view();
         let entries = self.audience.private(&self.variant.fields.markets);

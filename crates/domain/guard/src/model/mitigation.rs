@@ -49,10 +49,10 @@ pub enum Action {
 pub struct Origin {
     /// Verified identity of the caller.
     pub credential: String,
-    /// Name of that person or API key. Release 0.2 neither writes nor reads it.
+    /// Name of that person or API key. Old entries lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credential_name: Option<String>,
-    /// The caller's address. Release 0.2 neither writes nor reads it.
+    /// The caller's address. Old entries lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<IpAddr>,
     /// Name that the caller has stated: one line of 1 to 500 characters.

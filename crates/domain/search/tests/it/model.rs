@@ -438,7 +438,7 @@ fn a_rule_follows_the_stock_without_a_commit() {
 }
 
 #[test]
-fn a_query_without_newer_filters_has_the_fingerprint_of_release_0_2() {
+fn a_query_without_newer_filters_has_the_fingerprint_of_the_previous_release() {
     let released = concat!(
         r#"{"text":"mug","includes_weak_matches":false,"statuses":["active"],"skus":[],"slugs":[],"categories":[],"attributes":{},"#,
         r#""price_min":null,"price_max":null,"in_stock":null,"has_image":null,"sort":"Relevance"}"#,

@@ -59,7 +59,7 @@ export async function startSession(request) {
   await identify();
 }
 
-/** Resolves to the ways to sign in. A 0.2 server does not have this route, and accepts passwords. */
+/** Resolves to the ways to sign in. If the request fails, we still offer the password form. */
 export const signInMethods = () =>
   api
     .get("/v1/session/methods", { key: "" })

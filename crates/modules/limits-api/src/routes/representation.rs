@@ -163,7 +163,7 @@ impl LimitView {
         }
     }
 
-    /// Converts a stored limit. Its quota is shown only on request, because release 0.2 rejects that field when a client sends it back.
+    /// Converts a stored limit. Its quota is shown only on request.
     pub(super) fn stored(api: &LimitsApi, stored: &Stored, with_quota: bool) -> Self {
         let json = stored.placement.as_deref();
         let placement = json.map(|json| Placement::from_stored(stored.limit.name(), json));

@@ -22,7 +22,7 @@ pub(crate) struct SessionSummary {
     id: Uuid,
     /// Whether it has sent this request.
     current: bool,
-    /// IP address from which you signed in; `null` if that was on a server of release 0.2.
+    /// IP address from which you signed in, if it is known.
     address: Option<String>,
     /// First 256 characters of the `User-Agent` with which you signed in, if it is known.
     user_agent: Option<String>,

@@ -103,7 +103,7 @@ async fn an_undo_keeps_later_changes_and_can_be_undone(shop: Shop) {
     .await;
     let mistake = shop.last_action().await;
     shop.patch(path, json!({"attributes": {"watts": 9}})).await;
-    // Like a server of release 0.1, this leaves no history.
+    // Like a change through SQL, this leaves no history.
     shop.execute("UPDATE stanchion_catalog.variants SET regular_price = 2")
         .await;
 

@@ -191,7 +191,6 @@ async fn an_invalid_limit_enqueues_nothing(client: Client) {
     assert_eq!(client.count("/v1/jobs").await, 0);
 }
 
-/// Release 0.2 skips a schedule that has the field.
 async fn a_schedule_whose_key_was_removed_is_stored_without_the_field(client: Client) {
     let job = json!({"kind": "greet", "queue": "mail"});
     let put = async |more: Value| {

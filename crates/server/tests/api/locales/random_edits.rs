@@ -294,7 +294,7 @@ impl Run {
         assert!(report.contains(r#""failed":1"#), "{report}");
     }
 
-    /// Imports the shop's own exports, and one that lacks the translations, like that of release 0.2.
+    /// Imports the shop's own exports, and one that lacks the translations.
     async fn import_exports(&self) {
         let csv = self
             .shop
