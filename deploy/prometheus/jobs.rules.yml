@@ -28,14 +28,14 @@ groups:
           summary: A job of {{ $labels.queue }} has blocked others with its concurrency key for {{ $value | humanizeDuration }}
           runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-are-blocked
 
-      - alert: JobsLineTooLong
-        # The line of a stuck key is old too, but `JobsBlockedTooLong` reports that.
+      - alert: JobsWaitListTooLong
+        # The wait list of a stuck key is old too, but `JobsBlockedTooLong` reports that.
         expr: (max by (queue) (stanchion_jobs_oldest_blocked_age_seconds) > 1800) unless (max by (queue) (stanchion_jobs_blocking_seconds) > 1800)
         for: 5m
         labels: {severity: ticket, owner: backend}
         annotations:
           summary: A job of {{ $labels.queue }} has waited for its concurrency key for {{ $value | humanizeDuration }}
-          runbook_url: https://stanchion.example/handbook/job-operations.html#a-line-is-too-long
+          runbook_url: https://stanchion.example/handbook/job-operations.html#a-wait-list-is-too-long
 
       - alert: JobsDeadLetters
         # increase() ignores the first value of a new counter, so the second expression covers it. The last one leaves invalid

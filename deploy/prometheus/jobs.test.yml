@@ -81,7 +81,7 @@ tests:
               summary: 50 jobs of labels wait and none is running
               runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-wait-and-none-is-running
 
-  - name: a stuck concurrency key raises one alert, and a long line that keeps moving raises another
+  - name: a stuck concurrency key raises one alert, and a long wait list that keeps moving raises another
     interval: 1m
     input_series:
       - {series: 'stanchion_jobs_blocking_seconds{instance="a", queue="erp", priority="4"}', values: '0+60x37 0x8'}
@@ -100,15 +100,15 @@ tests:
               summary: A job of erp has blocked others with its concurrency key for 31m 0s
               runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-are-blocked
       - {eval_time: 38m, alertname: JobsBlockedTooLong}
-      - {eval_time: 35m, alertname: JobsLineTooLong}
+      - {eval_time: 35m, alertname: JobsWaitListTooLong}
       - eval_time: 36m
-        alertname: JobsLineTooLong
+        alertname: JobsWaitListTooLong
         exp_alerts:
           - exp_labels: {severity: ticket, owner: backend, queue: exports}
             exp_annotations:
               summary: A job of exports has waited for its concurrency key for 36m 0s
-              runbook_url: https://stanchion.example/handbook/job-operations.html#a-line-is-too-long
-      - {eval_time: 41m, alertname: JobsLineTooLong}
+              runbook_url: https://stanchion.example/handbook/job-operations.html#a-wait-list-is-too-long
+      - {eval_time: 41m, alertname: JobsWaitListTooLong}
 
   - name: the first dead letter of a queue raises an alert, and a later one raises another
     interval: 1m

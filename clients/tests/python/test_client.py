@@ -308,7 +308,7 @@ def test_the_writes_that_are_declared_repeatable_succeed_when_repeated(direct, f
     assert len(proxy.seen()) == 6
 
 
-def test_jobs_with_a_concurrency_key_take_turns(connect):
+def test_jobs_with_a_concurrency_key_run_one_at_a_time(connect):
     client, queue = connect(), unique()
     first, second = [client.enqueue_job({"queue": queue, "kind": "test", "concurrency": {"key": "order-7"}})["id"] for _ in range(2)]
     claim = {"worker": queue, "max": 2, "wait_seconds": 20, "lease_seconds": 600}

@@ -263,7 +263,7 @@ test("a count that ends early has an unknown outcome", async () => {
   assert.deepEqual([cause.type, cause.problem.summary], ["bad-request", { updated: 0, unchanged: 0, superseded: 0, failed: 1 }]);
 });
 
-test("jobs with a concurrency key take turns", async () => {
+test("jobs with a concurrency key run one at a time", async () => {
   const queue = unique();
   const job = { queue, kind: "test", concurrency: { key: "order-7" } };
   const first = await direct.enqueueJob(job);

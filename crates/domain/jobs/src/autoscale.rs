@@ -12,7 +12,7 @@
 //! * **Idle queues need no worker.** The average arrival rate never reaches 0, so it is ignored once the queues have been unused
 //!   for a while.
 //! * **Blocked jobs** count like the backlog, but only as far as their concurrency keys let them run. 4,000 jobs of 40 keys with
-//!   two places each need up to 80 slots, and 4,000 jobs of one such key need two.
+//!   a limit of two each need up to 80 worker slots, and 4,000 jobs of one such key need two.
 //! * **A queue with a rate** needs no more than `rate·S`, however long its backlog is. Further workers would wait for tokens.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -158,8 +158,8 @@ pub fn need(arrivals_per_s: f64, service_s: f64, backlog: u64, drain: Duration) 
 /// Like [`need`], plus the slots that the blocked jobs of a load need and can use.
 fn need_with_blocked(arrivals_per_s: f64, service_s: f64, load: &Load, drain: Duration) -> f64 {
     let without_blocked = need(arrivals_per_s, service_s, load.backlog, drain);
-    let for_blocked = need(0.0, service_s, load.blocked, drain).min(load.contended_places as f64);
-    // Arrivals may already fill the places. The sum would then count them twice, and ask for more slots than there are jobs to run.
+    let for_blocked = need(0.0, service_s, load.blocked, drain).min(load.contended_slots as f64);
+    // Arrivals may already fill the keys' slots. The sum would then count them twice, and ask for more worker slots than there are jobs to run.
     let runnable = load.backlog as f64 + load.in_flight as f64;
     (without_blocked + for_blocked)
         .min(runnable)

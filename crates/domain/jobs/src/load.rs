@@ -22,8 +22,8 @@ const LOOK_BACK: Duration = Duration::from_mins(1);
 /// Load on a queue since the previous measurement.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Load {
-    /// Number of jobs that arrived; 0 in the first measurement, which has nothing to compare with. While a line of blocked jobs
-    /// grows, only the jobs that get a place count.
+    /// Number of jobs that arrived; 0 in the first measurement, which has nothing to compare with. While a wait list of blocked jobs
+    /// grows, only the jobs that get a slot count.
     pub arrived: u64,
     /// Number of jobs that completed or became dead letters.
     pub served: u64,
@@ -31,10 +31,10 @@ pub struct Load {
     pub service: Duration,
     /// Number of jobs that are due and wait for a worker. Blocked jobs are not among them.
     pub backlog: u64,
-    /// Number of jobs that are due and wait for a place of their concurrency key.
+    /// Number of jobs that are due and wait for a slot of their concurrency key.
     pub blocked: u64,
-    /// Number of slots that the blocked jobs can keep busy; see [`QueueDepth::contended_places`].
-    pub contended_places: u64,
+    /// Number of worker slots that the blocked jobs can keep busy; see [`QueueDepth::contended_slots`].
+    pub contended_slots: u64,
     /// Number of jobs that workers hold.
     pub in_flight: u64,
     /// Number of parked jobs. They need one worker, because only a worker can tell that it knows their kind.
@@ -49,7 +49,7 @@ impl Sum for Load {
             service: sum.service + load.service,
             backlog: sum.backlog + load.backlog,
             blocked: sum.blocked + load.blocked,
-            contended_places: sum.contended_places + load.contended_places,
+            contended_slots: sum.contended_slots + load.contended_slots,
             in_flight: sum.in_flight + load.in_flight,
             parked: sum.parked + load.parked,
         })
@@ -127,7 +127,7 @@ fn tally(
         let load = loads.entry(figures.queue.clone()).or_default();
         load.backlog += figures.backlog;
         load.blocked += figures.blocked;
-        load.contended_places += figures.contended_places;
+        load.contended_slots += figures.contended_slots;
         load.in_flight += figures.in_flight;
         load.parked += figures.parked;
     }
@@ -146,7 +146,7 @@ fn tally(
     }
     for (queue, load) in &mut loads {
         let before = previous.present.get(queue).copied().unwrap_or_default();
-        // Jobs that have left a shrinking line were counted while they were blocked, so they are no arrivals.
+        // Jobs that have left a shrinking wait list were counted while they were blocked, so they are no arrivals.
         let unblocked = before.blocked.saturating_sub(load.blocked);
         let was_present = before.backlog + before.in_flight + unblocked;
         let present = load.backlog + load.in_flight;
@@ -178,7 +178,7 @@ mod tests {
             blocked: 7,
             oldest_blocked_age: Duration::ZERO,
             blocking_age: Duration::ZERO,
-            contended_places: 1,
+            contended_slots: 1,
         }
     }
 
@@ -222,8 +222,8 @@ mod tests {
     }
 
     #[test]
-    fn jobs_arrive_only_as_fast_as_they_join_a_line_and_leave_it() {
-        // Five jobs have ended, and five others have taken their places.
+    fn jobs_arrive_only_as_fast_as_they_join_a_wait_list_and_leave_it() {
+        // Five jobs have ended, and five others have taken their slots.
         let arrived = |blocked_before, blocked| {
             let depth = |blocked| QueueDepth {
                 blocked,

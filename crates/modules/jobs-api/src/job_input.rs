@@ -43,7 +43,7 @@ pub(crate) struct JobInput {
     /// Prevents duplicates of the job.
     #[serde(default)]
     unique: Option<UniqueInput>,
-    /// Lets the jobs with one key take turns.
+    /// Limits how many jobs with the same key run at once.
     #[serde(default)]
     concurrency: Option<ConcurrencyInput>,
     /// Limits and retries.
@@ -65,7 +65,7 @@ pub(crate) struct UniqueInput {
 
 /// Limit for the jobs with one key that run at the same time in a queue, across all workers.
 ///
-/// Jobs get a place in the order in which they become due, and keep it until they are completed, dead or cancelled.
+/// Jobs get a slot in the order in which they become due, and keep it until they are completed, dead or cancelled.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ConcurrencyInput {

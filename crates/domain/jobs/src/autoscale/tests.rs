@@ -145,14 +145,14 @@ fn parked_jobs_need_one_worker() {
 }
 
 #[test]
-fn a_flood_of_blocked_jobs_needs_no_more_than_their_places() {
+fn a_flood_of_blocked_jobs_needs_no_more_than_their_slots() {
     let mut scaler = Autoscaler::new(Rules {
         assumed_service: Duration::from_millis(500),
         ..RULES
     });
     let flood = Load {
         blocked: 100_000,
-        contended_places: 8,
+        contended_slots: 8,
         in_flight: 8,
         ..served(16, 0)
     };
@@ -162,11 +162,11 @@ fn a_flood_of_blocked_jobs_needs_no_more_than_their_places() {
 }
 
 #[test]
-fn a_long_line_adds_only_its_places_to_the_demand_of_other_jobs() {
+fn a_long_wait_list_adds_only_its_slots_to_the_demand_of_other_jobs() {
     let mut scaler = Autoscaler::new(RULES);
     let load = Load {
         blocked: 100_000,
-        contended_places: 2,
+        contended_slots: 2,
         ..unchanged(600, 0)
     };
     observe(&mut scaler, 0, load);
@@ -184,7 +184,7 @@ proptest! {
         let mut scaler = Autoscaler::new(Rules { min, max, slots, drain: Duration::ZERO, smoothing: Duration::ZERO, ..RULES });
         for (at_s, arrived, served, service_us, backlog, in_flight) in loads {
             let service = Duration::from_micros(service_us);
-            let workers = observe(&mut scaler, at_s, Load { arrived, served, service, backlog, blocked: backlog, contended_places: in_flight, in_flight, parked: backlog });
+            let workers = observe(&mut scaler, at_s, Load { arrived, served, service, backlog, blocked: backlog, contended_slots: in_flight, in_flight, parked: backlog });
             prop_assert!(workers >= min && workers <= max.max(min).max(1));
             prop_assert_eq!(workers, scaler.workers());
             prop_assert!(scaler.lower_bounds.len() <= 2 + max as usize);

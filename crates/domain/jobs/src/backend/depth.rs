@@ -39,7 +39,7 @@ pub(crate) fn merge(counts: Vec<Count>, count_to: u32) -> Vec<QueueDepth> {
                 depth.oldest_blocked_age = depth.oldest_blocked_age.max(age);
             }
             "blocking" => {
-                depth.contended_places += jobs;
+                depth.contended_slots += jobs;
                 depth.blocking_age = depth.blocking_age.max(age);
             }
             "scheduled" => depth.scheduled += jobs,

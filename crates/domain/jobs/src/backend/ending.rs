@@ -31,7 +31,7 @@ pub(crate) struct Ending {
     pub(crate) fence: Fence,
     /// New state.
     pub(crate) state: State,
-    /// Delay until the job is due again; `None` if it keeps its place.
+    /// Delay until the job is due again; `None` if it keeps its position in the queue.
     pub(crate) delay: Option<Duration>,
     /// Whether the attempt counts as a failure.
     pub(crate) is_failure: bool,

@@ -43,7 +43,7 @@ pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
 /// * A completed or cancelled job never runs again. Only a dead letter can be requeued.
 /// * Within a queue and priority, jobs are claimed in the order of `run_at`. A job whose transaction commits late can be
 ///   overtaken.
-/// * No more jobs of a concurrency key can be claimed than its limit allows, and none stays blocked beside a free place for longer than
+/// * No more jobs of a concurrency key can be claimed than its limit allows, and none stays blocked beside a free slot for longer than
 ///   until the next [`JobStore::sweep`].
 /// * All claims together take jobs from a queue no faster than its [`Rate`].
 ///
@@ -222,7 +222,7 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Lists the queues that have a rate, by name.
     async fn rates(&self) -> Result<Vec<(QueueName, Rate)>, StoreError>;
 
-    /// Makes a waiting job due, but does not let it pass the line of its concurrency key. Returns `false` if the job is missing or in
+    /// Makes a waiting job due, but does not let it skip the wait list of its concurrency key. Returns `false` if the job is missing or in
     /// another state.
     async fn run_now(&self, id: JobId) -> Result<bool, StoreError>;
 
@@ -362,7 +362,7 @@ pub struct RunningAttempt {
     pub started_at: Option<Timestamp>,
     /// Duration of the lease.
     pub lease: Duration,
-    /// Whether the job holds a place of a concurrency key.
+    /// Whether the job holds a slot of a concurrency key.
     pub has_concurrency_key: bool,
 }
 

@@ -200,7 +200,7 @@ impl JobStore for PostgresJobs {
         let settle =
             async |mut connection: Connection| settle::settle(&mut connection, settlements).await;
         let settled = self.write("jobs_settle", settle).await?;
-        self.hint_if(needs_hint || settled.frees_place, settled.queues);
+        self.hint_if(needs_hint || settled.frees_slot, settled.queues);
         Ok(settled.results)
     }
 
@@ -214,7 +214,7 @@ impl JobStore for PostgresJobs {
         };
         let settled = self.write("jobs_settle", settle).await?;
         let has_ended = settled.results.contains(&Some(Verdict::Held));
-        let is_needed = (needs_hint && has_ended) || settled.frees_place;
+        let is_needed = (needs_hint && has_ended) || settled.frees_slot;
         self.hint_if(is_needed, settled.queues);
         Ok(settled.results)
     }
@@ -226,7 +226,7 @@ impl JobStore for PostgresJobs {
         let complete =
             async |mut connection: Connection| settle::complete(&mut connection, reports).await;
         let completed = self.write("jobs_settle", complete).await?;
-        self.hint_if(completed.frees_place, completed.queues);
+        self.hint_if(completed.frees_slot, completed.queues);
         Ok(completed.results)
     }
 
@@ -438,7 +438,7 @@ impl JobStore for PostgresJobs {
     async fn cancel(&self, id: JobId) -> Result<Cancelled, StoreError> {
         let cancel = async |mut connection: Connection| settle::cancel(&mut connection, id).await;
         let cancelled = self.write("jobs_cancel", cancel).await?;
-        // The job may have had a place.
+        // The job may have had a slot.
         self.hint_all_if(cancelled == Cancelled::Now);
         Ok(cancelled)
     }

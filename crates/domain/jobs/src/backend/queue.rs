@@ -121,15 +121,15 @@ pub struct QueueDepth {
     pub retrying: u64,
     /// Dead letters, counted up to the limit of the call.
     pub dead: u64,
-    /// Jobs that are due but wait for a place of their concurrency key, counted up to the limit of the call.
+    /// Jobs that are due but wait for a slot of their concurrency key, counted up to the limit of the call.
     pub blocked: u64,
     /// Longest wait among the blocked jobs, since they became due.
     pub oldest_blocked_age: Duration,
-    /// Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
+    /// Longest time for which one job has kept its slot while another waited for it. It stays short while a long wait list is moving.
     pub blocking_age: Duration,
-    /// Jobs that run or could run now, and whose place a blocked job waits for. The blocked jobs can keep this many slots busy. Only
-    /// the first 10,000 places of a queue are examined.
-    pub contended_places: u64,
+    /// Jobs that run or could run now, and whose slot a blocked job waits for. The blocked jobs can keep this many worker slots busy. Only
+    /// the first 10,000 slots of a queue are examined.
+    pub contended_slots: u64,
 }
 
 impl QueueDepth {
@@ -149,7 +149,7 @@ impl QueueDepth {
             blocked: 0,
             oldest_blocked_age: Duration::ZERO,
             blocking_age: Duration::ZERO,
-            contended_places: 0,
+            contended_slots: 0,
         }
     }
 

@@ -48,7 +48,7 @@ pub(super) struct SqliteJobs {
     store: Store,
     sqlite: Sqlite,
     clock: Clock,
-    /// The last concurrency key whose line a sweep has checked.
+    /// The last concurrency key whose wait list a sweep has checked.
     sweep_cursor: Mutex<admission::Key>,
 }
 
@@ -325,7 +325,7 @@ impl JobStore for SqliteJobs {
     async fn cancel(&self, id: JobId) -> Result<Cancelled, StoreError> {
         let cancel = move |connection: &Connection, now| settle::cancel(connection, now, id);
         let cancelled = self.write("jobs_cancel", cancel).await?;
-        // The job may have had a place.
+        // The job may have had a slot.
         self.hint_all_if(cancelled == Cancelled::Now);
         Ok(cancelled)
     }

@@ -20,7 +20,7 @@ impl Subject {
     }
 
     /// Enqueues one job of the key `a` for each of these limits.
-    async fn line<const N: usize>(&self, limits: [u16; N]) -> [JobId; N] {
+    async fn wait_list<const N: usize>(&self, limits: [u16; N]) -> [JobId; N] {
         let jobs = limits.map(|max| self.keyed("a", max));
         self.enqueue(jobs.to_vec()).await;
         jobs.map(|job| job.id)
@@ -40,7 +40,7 @@ impl Subject {
 }
 
 pub(super) async fn the_end_of_a_job_admits_the_next_of_its_key(subject: Subject) {
-    let line = subject.line([1, 1, 1, 1]).await;
+    let wait_list = subject.wait_list([1, 1, 1, 1]).await;
     let other_key = subject.enqueue_job(subject.keyed("b", 1)).await;
     let other_queue = NewJob {
         queue: queue("other"),
@@ -50,24 +50,24 @@ pub(super) async fn the_end_of_a_job_admits_the_next_of_its_key(subject: Subject
     assert!(!subject.job(other_queue).await.blocked);
 
     let claimed = subject.claim(9, LONG).await;
-    assert_eq!(ids(&claimed), [line[0], other_key]);
-    subject.assert_blocked(line[1], line[0]).await;
+    assert_eq!(ids(&claimed), [wait_list[0], other_key]);
+    subject.assert_blocked(wait_list[1], wait_list[0]).await;
     let mut worker = subject.backend.listen(&[queue("main")]);
     subject.end(claimed[0].fence, DONE).await;
     assert!(worker.wait(Duration::ZERO).await, "no worker was woken");
-    let ended = subject.job(line[0]).await;
+    let ended = subject.job(wait_list[0]).await;
     assert_eq!(ended.concurrency, Concurrency::new("a", 1).ok());
 
     // No sweep is needed after a completion, a dead letter or a cancellation.
     let dead = subject.attempt(super::dead(Reason::Permanent)).await;
-    assert_eq!(dead.fence.job, line[1]);
-    let cancelled = subject.backend.cancel(line[2]).await;
+    assert_eq!(dead.fence.job, wait_list[1]);
+    let cancelled = subject.backend.cancel(wait_list[2]).await;
     assert_eq!(cancelled.expect("a result"), Cancelled::Now);
-    assert_eq!(subject.claim_one().await.fence.job, line[3]);
+    assert_eq!(subject.claim_one().await.fence.job, wait_list[3]);
 }
 
-pub(super) async fn a_job_keeps_its_place_until_it_has_ended(subject: Subject) {
-    let [first, second] = subject.line([1, 1]).await;
+pub(super) async fn a_job_keeps_its_slot_until_it_has_ended(subject: Subject) {
+    let [first, second] = subject.wait_list([1, 1]).await;
     let snooze = Outcome::Snooze { after: LONG };
     for outcome in [retry(LONG), snooze, Outcome::GiveBack, Outcome::Park] {
         assert_eq!(subject.attempt(outcome).await.fence.job, first);
@@ -84,8 +84,8 @@ pub(super) async fn a_job_keeps_its_place_until_it_has_ended(subject: Subject) {
     assert_eq!(subject.claim_one().await.fence.job, second);
 }
 
-pub(super) async fn neither_a_priority_nor_a_retry_passes_the_line(subject: Subject) {
-    let [dead, holder, next] = subject.line([1, 1, 1]).await;
+pub(super) async fn neither_a_priority_nor_a_retry_skips_the_wait_list(subject: Subject) {
+    let [dead, holder, next] = subject.wait_list([1, 1, 1]).await;
     let urgent = NewJob {
         priority: priority(0),
         ..subject.keyed("a", 1)
@@ -102,24 +102,24 @@ pub(super) async fn neither_a_priority_nor_a_retry_passes_the_line(subject: Subj
 }
 
 pub(super) async fn the_limit_of_the_oldest_job_counts(subject: Subject) {
-    let line = subject.line([2, 1, 3, 1, 1, 1]).await;
+    let wait_list = subject.wait_list([2, 1, 3, 1, 1, 1]).await;
     let claimed = subject.claim(9, LONG).await;
-    assert_eq!(ids(&claimed), line[..2]);
+    assert_eq!(ids(&claimed), wait_list[..2]);
     subject.end(claimed[0].fence, DONE).await;
-    subject.assert_blocked(line[2], line[1]).await;
+    subject.assert_blocked(wait_list[2], wait_list[1]).await;
     subject.end(claimed[1].fence, DONE).await;
-    assert_eq!(ids(&subject.claim(9, LONG).await), line[2..5]);
-    subject.assert_blocked(line[5], line[2]).await;
+    assert_eq!(ids(&subject.claim(9, LONG).await), wait_list[2..5]);
+    subject.assert_blocked(wait_list[5], wait_list[2]).await;
 }
 
-pub(super) async fn a_delayed_job_asks_for_its_place_when_it_is_due(subject: Subject) {
+pub(super) async fn a_delayed_job_asks_for_its_slot_when_it_is_due(subject: Subject) {
     let delayed = |delay| NewJob {
         run_at: RunAt::After(delay),
         ..subject.keyed("a", 1)
     };
     let tomorrow = subject.enqueue_job(delayed(LONG)).await;
     assert!(!subject.job(tomorrow).await.blocked);
-    let [today] = subject.line([1]).await;
+    let [today] = subject.wait_list([1]).await;
     assert_eq!(subject.attempt(DONE).await.fence.job, today);
 
     let soon = subject
@@ -136,7 +136,7 @@ pub(super) async fn a_delayed_job_asks_for_its_place_when_it_is_due(subject: Sub
     assert_eq!(subject.sweep().await, 0, "a request was left behind");
 }
 
-pub(super) async fn places_change_only_if_their_transaction_commits(subject: Subject) {
+pub(super) async fn slots_change_only_if_their_transaction_commits(subject: Subject) {
     let jobs = [subject.keyed("a", 1), subject.keyed("a", 1)];
     let mut tx = subject.store.begin().await.expect("begun");
     let enqueued = subject.backend.enqueue_in(&mut tx, jobs.to_vec()).await;
@@ -162,7 +162,7 @@ pub(super) async fn places_change_only_if_their_transaction_commits(subject: Sub
 }
 
 pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) {
-    let [holder, first, second] = subject.line([1, 1, 1]).await;
+    let [holder, first, second] = subject.wait_list([1, 1, 1]).await;
     let later = NewJob {
         run_at: RunAt::After(LONG),
         ..subject.keyed("a", 1)
@@ -179,9 +179,9 @@ pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) 
         (1, 2, 1)
     );
     assert!(counted.blocking_age >= pause, "{counted:?}");
-    assert_eq!(counted.contended_places, 1);
+    assert_eq!(counted.contended_slots, 1);
 
-    // The line has moved, so the key is not stuck, although its last job has waited for longer.
+    // The wait list has moved, so the key is not stuck, although its last job has waited for longer.
     let moved_at = subject.now().await;
     subject.attempt(DONE).await;
     let counted = depth().await;
@@ -200,11 +200,11 @@ pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) 
     }
     subject.backend.cancel(second).await.expect("a result");
     assert!(subject.job(second).await.run_at <= moved_at);
-    // The only job in the line is not due yet.
+    // The only job on the wait list is not due yet.
     let counted = depth().await;
     assert_eq!(counted.blocking_age, Duration::ZERO);
     assert_eq!(counted.oldest_blocked_age, Duration::ZERO);
-    assert_eq!(counted.contended_places, 0);
+    assert_eq!(counted.contended_slots, 0);
 }
 
 pub(super) async fn a_stuck_key_is_found_among_more_keys_than_are_counted(subject: Subject) {

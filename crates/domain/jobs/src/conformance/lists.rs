@@ -137,7 +137,7 @@ pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Su
         blocked: 0,
         oldest_blocked_age: Duration::ZERO,
         blocking_age: Duration::ZERO,
-        contended_places: 0,
+        contended_slots: 0,
     };
     let found = subject.backend.depth(100).await.expect("a result");
     let expected = [

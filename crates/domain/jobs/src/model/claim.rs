@@ -48,7 +48,7 @@ pub struct Claimed {
     pub waiting_since: Timestamp,
     /// Time of the claim by the database clock.
     pub claimed_at: Timestamp,
-    /// Whether the job holds a place of a [concurrency key](crate::Concurrency).
+    /// Whether the job holds a slot of a [concurrency key](crate::Concurrency).
     pub has_concurrency_key: bool,
 }
 

@@ -44,8 +44,8 @@ impl FromStr for ConcurrencyKey {
 
 /// Limit for the jobs with one key that run at the same time in a queue, across all workers.
 ///
-/// The key has `max` places. A job asks for one when it is due, and gets it after the jobs that asked earlier, whatever their priorities.
-/// It keeps the place until it is completed, dead or cancelled, so a newer job cannot run during its retries. If the jobs of a key
+/// The key has `max` slots. A job asks for one when it is due, and gets it after the jobs that asked earlier, whatever their priorities.
+/// It keeps the slot until it is completed, dead or cancelled, so a newer job cannot run during its retries. If the jobs of a key
 /// disagree about `max`, that of the oldest counts.
 ///
 /// A handler whose lease has expired may still be running beside the next one. Let the system that it writes to reject old versions.

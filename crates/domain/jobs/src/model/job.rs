@@ -31,7 +31,7 @@ pub struct NewJob {
     pub policy: Policy,
     /// Unique key; `None` allows duplicates.
     pub unique: Option<Unique>,
-    /// Key whose jobs take turns; `None` for no limit.
+    /// Limits how many jobs with the same key run at once; `None` for no limit.
     pub concurrency: Option<Concurrency>,
     /// Trace context of the producer.
     pub traceparent: Option<Traceparent>,
@@ -251,7 +251,7 @@ pub struct JobRow {
     pub worker: Option<String>,
     /// Time of the enqueue.
     pub created_at: Timestamp,
-    /// Earliest start of the next attempt. When a job gets a place of its concurrency key, this becomes the current time.
+    /// Earliest start of the next attempt. When a job gets a slot of its concurrency key, this becomes the current time.
     pub run_at: Timestamp,
     /// Start of the last attempt; `None` if it has not started.
     pub started_at: Option<Timestamp>,
@@ -271,9 +271,9 @@ pub struct JobRow {
     pub result: Option<JobResult>,
     /// See [`NewJob::concurrency`].
     pub concurrency: Option<Concurrency>,
-    /// Whether the job is due, but waits for a place of its concurrency key.
+    /// Whether the job is due, but waits for a slot of its concurrency key.
     pub blocked: bool,
-    /// The oldest job that has one of those places. A blocked job has none for a moment if only the next sweep will admit it.
+    /// The oldest job that has one of those slots. A blocked job has none for a moment if only the next sweep will admit it.
     pub blocked_by: Option<JobId>,
 }
 

@@ -38,7 +38,7 @@ const AN_HOUR_OLDER: &str = "
 struct Waiter {
     key: u16,
     due_at: Timestamp,
-    has_place: bool,
+    has_slot: bool,
 }
 
 struct Simulation {
@@ -132,11 +132,11 @@ impl Simulation {
         }
     }
 
-    fn join_line(&mut self, id: JobId, key: u16, due_at: Timestamp) {
+    fn join_wait_list(&mut self, id: JobId, key: u16, due_at: Timestamp) {
         let waiter = Waiter {
             key,
             due_at,
-            has_place: false,
+            has_slot: false,
         };
         self.unfinished.insert(id, waiter);
     }
@@ -156,7 +156,7 @@ impl Simulation {
             )
         };
         let now = self.now().await;
-        self.join_line(id, key, now.saturating_add(delay));
+        self.join_wait_list(id, key, now.saturating_add(delay));
         if self.below(2) == 0 {
             self.job_store.enqueue(vec![job]).await.unwrap();
         } else {
@@ -196,8 +196,8 @@ impl Simulation {
         let after = self.now().await;
         for job in claimed.into_iter().chain(suspect) {
             assert!(
-                self.unfinished[&job.fence.job].has_place,
-                "{job:?} has no place"
+                self.unfinished[&job.fence.job].has_slot,
+                "{job:?} has no slot"
             );
             self.claims.push((before, after));
             self.held.push(job);
@@ -234,7 +234,7 @@ impl Simulation {
         let jobs = self.jobs().await;
         if let Some(dead) = jobs.iter().find(|job| job.state == State::Dead) {
             let now = self.now().await;
-            self.join_line(dead.id, dead.concurrency.as_ref().unwrap().max(), now);
+            self.join_wait_list(dead.id, dead.concurrency.as_ref().unwrap().max(), now);
             let requeue = Requeue {
                 ids: vec![dead.id],
                 edit: None,
@@ -257,7 +257,7 @@ impl Simulation {
             hand.advance(HOUR);
         }
         self.job_store = stanchion_jobs::open(&self.store);
-        // The jobs that are due now get their places before others end.
+        // The jobs that are due now get their slots before others end.
         self.check().await;
         self.job_store
             .rescue(RescueRules::default(), 100)
@@ -269,7 +269,7 @@ impl Simulation {
         unpark.await.unwrap();
     }
 
-    /// After a sweep, exactly those jobs are blocked that the model has no place for.
+    /// After a sweep, exactly those jobs are blocked that the model has no slot for.
     async fn check(&mut self) {
         let now = self.now().await;
         self.job_store.sweep(100).await.unwrap();
@@ -282,28 +282,28 @@ impl Simulation {
             self.unfinished.remove(&job.id);
         }
         for key in 1..=3 {
-            let mut line: Vec<_> = self
+            let mut wait_list: Vec<_> = self
                 .unfinished
                 .values_mut()
                 .filter(|job| job.key == key && job.due_at <= now)
                 .collect();
-            line.sort_by_key(|job| (!job.has_place, job.due_at));
-            for job in line.into_iter().take(key.into()) {
-                job.has_place = true;
+            wait_list.sort_by_key(|job| (!job.has_slot, job.due_at));
+            for job in wait_list.into_iter().take(key.into()) {
+                job.has_slot = true;
             }
         }
         for job in unfinished {
             let expected = self.unfinished[&job.id];
             assert_eq!(
                 job.blocked,
-                expected.due_at <= now && !expected.has_place,
+                expected.due_at <= now && !expected.has_slot,
                 "{}: {job:?}",
                 self.queue
             );
             assert_eq!(
                 job.blocked,
                 job.blocked_by
-                    .is_some_and(|id| self.unfinished[&id].has_place)
+                    .is_some_and(|id| self.unfinished[&id].has_slot)
             );
             self.blocked_seen += usize::from(job.blocked);
         }

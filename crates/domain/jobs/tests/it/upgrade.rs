@@ -35,7 +35,7 @@ async fn assert_admits_the_successor(subject: Subject, delete: impl AsyncFnOnce(
 }
 
 #[tokio::test]
-async fn sweeps_reach_every_line_that_an_old_server_has_left_on_sqlite() {
+async fn sweeps_reach_every_wait_list_that_an_old_server_has_left_on_sqlite() {
     let (subject, file) = databases::sqlite().await;
     for name in ["a", "b"] {
         for key in ["1", "1", "2", "2", "3", "3"] {
@@ -59,7 +59,7 @@ async fn sweeps_reach_every_line_that_an_old_server_has_left_on_sqlite() {
 }
 
 #[tokio::test]
-async fn a_job_that_an_old_server_ends_frees_its_place_on_sqlite() {
+async fn a_job_that_an_old_server_ends_frees_its_slot_on_sqlite() {
     let (subject, file) = databases::sqlite().await;
     let delete = async || file.execute("DELETE FROM stanchion_jobs_jobs WHERE state = 'running'");
     assert_admits_the_successor(subject, delete).await;
@@ -67,7 +67,7 @@ async fn a_job_that_an_old_server_ends_frees_its_place_on_sqlite() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn a_job_that_an_old_server_ends_frees_its_place_on_postgres() {
+async fn a_job_that_an_old_server_ends_frees_its_slot_on_postgres() {
     let (subject, database) = databases::postgres().await;
     let delete = async || {
         database
@@ -158,7 +158,7 @@ async fn jobs_whose_keys_an_old_restore_has_dropped_run_in_time_on_postgres() {
 }
 
 #[tokio::test]
-async fn a_line_that_an_old_server_has_left_is_admitted_in_a_backup() {
+async fn a_wait_list_that_an_old_server_has_left_is_admitted_in_a_backup() {
     let (subject, file) = databases::sqlite().await;
     let mut ids = Vec::new();
     for what in ["first", "second"] {

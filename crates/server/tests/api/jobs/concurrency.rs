@@ -1,4 +1,4 @@
-//! Jobs that take turns.
+//! Concurrency keys.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -78,7 +78,7 @@ async fn blocked_jobs_ask_for_the_workers_that_their_keys_and_rate_allow(client:
     let request = client.world.request(Method::PUT, "/v1/queues/labels/rate");
     let request = request.bearer_auth(&client.admin).json(&rate);
     assert!(request.status().await.is_success());
-    // Both jobs that have a place wait for their retry, so no worker could do anything.
+    // Both jobs that have a slot wait for their retry, so no worker could do anything.
     enqueue_for_tenants(&client, "mail", 1, 20).await;
     for job in client.claim(json!({"max": 2})).await {
         let failure = json!({"reason": "error", "retry_after_seconds": 3600});

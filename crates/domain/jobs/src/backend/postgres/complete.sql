@@ -36,5 +36,5 @@ WITH held AS MATERIALIZED (
     DELETE FROM stanchion_jobs.suspects AS s USING ended AS e WHERE e.alone AND s.input = e.input
 )
 SELECT id, attempt, lease, queue, priority, max_attempts, max_lost_leases, timeout_us, backoff_base_us, backoff_cap_us, jitter,
-    failures, published_at, created_at, started_at, lease_us, concurrency_key IS NOT NULL AS frees_place
+    failures, published_at, created_at, started_at, lease_us, concurrency_key IS NOT NULL AS frees_slot
 FROM ended

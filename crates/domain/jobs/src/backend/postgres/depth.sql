@@ -87,8 +87,8 @@ CROSS JOIN LATERAL (
     ) AS first
 ) AS later
 UNION ALL
--- Jobs without a place. The condition on the priority is always true, and reserves their index for these counts.
-SELECT line.state, q.queue, q.priority, count(*), (extract(epoch FROM statement_timestamp() - min(line.since)) * 1000000)::bigint,
+-- Jobs without a slot. The condition on the priority is always true, and reserves their index for these counts.
+SELECT wait_list.state, q.queue, q.priority, count(*), (extract(epoch FROM statement_timestamp() - min(wait_list.since)) * 1000000)::bigint,
     NULL, statement_timestamp()
 FROM queues AS q
 CROSS JOIN LATERAL (
@@ -106,10 +106,10 @@ CROSS JOIN LATERAL (
             AND j.concurrency_since > statement_timestamp()
         LIMIT $1
     )
-) AS line
-GROUP BY line.state, q.queue, q.priority
+) AS wait_list
+GROUP BY wait_list.state, q.queue, q.priority
 UNION ALL
--- How long the jobs with a place have kept the first of their lines waiting, and how many of them run or could run.
+-- How long the jobs with a slot have blocked the first job on their wait lists, and how many of them run or could run.
 SELECT 'blocking', q.queue, holder.priority, count(*) FILTER (WHERE holder.can_run AND first.since <= statement_timestamp()),
     (extract(epoch FROM statement_timestamp() - min(greatest(holder.since, first.since))) * 1000000)::bigint, NULL, statement_timestamp()
 FROM (SELECT DISTINCT queue FROM queues) AS q
@@ -128,7 +128,7 @@ CROSS JOIN LATERAL (
 ) AS first
 GROUP BY q.queue, holder.priority
 UNION ALL
--- The same for the oldest blocked jobs, because a queue can have more jobs with a place than we read above.
+-- The same for the oldest blocked jobs, because a queue can have more jobs with a slot than we read above.
 SELECT 'blocking', q.queue, holder.priority, 0,
     (extract(epoch FROM statement_timestamp() - min(greatest(holder.since, oldest.since))) * 1000000)::bigint, NULL, statement_timestamp()
 FROM queues AS q

@@ -38,7 +38,7 @@ pub(super) fn without_unique_keys(jobs: &[NewJob]) -> Option<(PgQuery, Vec<Enque
     ))
 }
 
-/// Enqueues jobs in a transaction that commits next, and admits those whose concurrency key has a free place.
+/// Enqueues jobs in a transaction that commits next, and admits those whose concurrency key has a free slot.
 pub(super) async fn enqueue_and_admit(
     tx: &mut dyn InTransaction,
     jobs: &[NewJob],

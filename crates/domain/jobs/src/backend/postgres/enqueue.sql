@@ -1,5 +1,5 @@
 -- A job whose time is in the past is due now, because claims only read newer positions.
--- A job with a concurrency key starts without a place. `0007_lost_keys.sql` explains its `renewed_at`.
+-- A job with a concurrency key starts without a slot. `0007_lost_keys.sql` explains its `renewed_at`.
 -- A unique job is enqueued if its key is free. Of two jobs in one call, the first takes the key. Keys are locked in their order.
 WITH given AS (
     SELECT g.*, greatest(statement_timestamp(), run_at, statement_timestamp() + delay_us * interval '1 microsecond') AS due_at

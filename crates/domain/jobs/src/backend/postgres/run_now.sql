@@ -1,4 +1,4 @@
--- A job without a place becomes due, but still needs one.
+-- A job without a slot becomes due, but still needs one.
 -- With `state = 'waiting'` the planner may use the index of waiting jobs.
 WITH due AS (
     UPDATE stanchion_jobs.jobs

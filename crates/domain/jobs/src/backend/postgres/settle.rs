@@ -40,7 +40,7 @@ const CANCEL_ATTEMPTS: usize = 10;
 pub(super) struct Settled<T> {
     pub(super) results: Vec<T>,
     /// Whether a job with a concurrency key has ended, so that the next one may be ready.
-    pub(super) frees_place: bool,
+    pub(super) frees_slot: bool,
     /// Names of the jobs' queues.
     pub(super) queues: BTreeSet<String>,
 }
@@ -50,18 +50,18 @@ impl<T> Settled<T> {
         rows: &[PgRow],
         result: impl Fn(&PgRow) -> Result<T, StoreError>,
     ) -> Result<Self, StoreError> {
-        let mut frees_place = false;
+        let mut frees_slot = false;
         let mut queues = BTreeSet::new();
         let mut results = Vec::with_capacity(rows.len());
         for row in rows {
-            let is_freed: bool = row.try_get("frees_place")?;
-            frees_place |= is_freed;
+            let is_freed: bool = row.try_get("frees_slot")?;
+            frees_slot |= is_freed;
             queues.insert(row.try_get("queue")?);
             results.push(result(row)?);
         }
         Ok(Self {
             results,
-            frees_place,
+            frees_slot,
             queues,
         })
     }
@@ -80,7 +80,7 @@ pub(super) async fn settle(
     let second = apply(connection, &endings, false).await?;
     Ok(Settled {
         results: verdicts(&fences, done.into_iter().chain(second.results)),
-        frees_place: first.frees_place || second.frees_place,
+        frees_slot: first.frees_slot || second.frees_slot,
         queues: first.queues.into_iter().chain(second.queues).collect(),
     })
 }
@@ -103,7 +103,7 @@ pub(super) async fn try_settle(
     let verdict = |(verdict, fence)| (!locked.contains(fence)).then_some(verdict);
     Ok(Settled {
         results: verdicts.map(verdict).collect(),
-        frees_place: valid.frees_place,
+        frees_slot: valid.frees_slot,
         queues: valid.queues,
     })
 }

@@ -74,7 +74,7 @@ WITH given AS (
         AND g.state IN ('waiting', 'parked') AND NOT j.cancel_requested --? requeues
     RETURNING j.id, j.attempt, g.lease, j.queue, j.input, old.alone, g.is_crash, g.crashes, g.clears_input --? requeues
 ), settled AS (
-    SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, concurrency_key IS NOT NULL AS frees_place FROM ended
+    SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, concurrency_key IS NOT NULL AS frees_slot FROM ended
     UNION ALL --? requeues
     SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, false FROM requeued --? requeues
 ), suspected AS (
@@ -87,4 +87,4 @@ WITH given AS (
     DELETE FROM stanchion_jobs.suspects AS s USING settled AS t
     WHERE t.alone AND t.clears_input AND s.input = t.input
 )
-SELECT id, attempt, lease, queue, frees_place FROM settled
+SELECT id, attempt, lease, queue, frees_slot FROM settled

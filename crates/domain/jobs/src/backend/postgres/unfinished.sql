@@ -10,7 +10,7 @@ SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_lea
         LIMIT 1
     ) AS blocked_by
 FROM stanchion_jobs.jobs AS j
-CROSS JOIN LATERAL (SELECT (run_at = '3000-01-01Z' AND concurrency_since <= statement_timestamp()) IS TRUE AS blocked) AS line
+CROSS JOIN LATERAL (SELECT (run_at = '3000-01-01Z' AND concurrency_since <= statement_timestamp()) IS TRUE AS blocked) AS wait_list
 WHERE true
     AND id = :id --? id
     AND id < :before --? before

@@ -1,4 +1,4 @@
-//! Gives the free places of a concurrency key to the jobs that are next in line.
+//! Gives the free slots of a concurrency key to the first jobs on its wait list.
 
 use std::collections::BTreeSet;
 
@@ -8,8 +8,8 @@ use stanchion_store::StoreError;
 
 use crate::model::JobId;
 
-pub(super) const PLACES: &str = include_str!("places.sql");
-pub(super) const LINE: &str = include_str!("line.sql");
+pub(super) const SLOTS: &str = include_str!("slots.sql");
+pub(super) const WAIT_LIST: &str = include_str!("wait_list.sql");
 pub(super) const NEXT_KEY: &str = include_str!("next_key.sql");
 const STRANDED: &str = include_str!("stranded.sql");
 pub(super) const ADMIT: &str =
@@ -22,21 +22,21 @@ pub(super) const DELETE_REQUESTS: &str =
 pub(super) const DUE_REQUESTS: &str = "SELECT queue, key FROM stanchion_jobs_admission_requests
     WHERE due_at_us <= ?1 ORDER BY due_at_us LIMIT ?2";
 
-/// Number of lines that one sweep checks, which takes a few milliseconds.
-const LINES_PER_SWEEP: usize = 250;
+/// Number of wait lists that one sweep checks, which takes a few milliseconds.
+const WAIT_LISTS_PER_SWEEP: usize = 250;
 
 /// A queue and a concurrency key.
 pub(super) type Key = (String, String);
 
-/// The jobs at the front of a line for which there are places.
+/// The jobs at the front of a wait list for which there are slots.
 #[derive(Default)]
 struct Front {
     due: Vec<[u8; 16]>,
-    /// Time at which the next one is due, if a place is left for it.
+    /// Time at which the next one is due, if a slot is left for it.
     next_due_at_us: Option<i64>,
 }
 
-/// Admits as many jobs of a key as it has free places, and returns whether there were any. If a place is left for a delayed job, the sweep
+/// Admits as many jobs of a key as it has free slots, and returns whether there were any. If a slot is left for a delayed job, the sweep
 /// is asked to come back then.
 pub(super) fn admit(
     connection: &Connection,
@@ -64,16 +64,16 @@ fn front(
     queue: &str,
     key: &str,
 ) -> Result<Front, StoreError> {
-    let mut places = connection.prepare_cached(PLACES)?;
-    let limits = places.query_map((queue, key), |row| row.get(0))?;
+    let mut slots = connection.prepare_cached(SLOTS)?;
+    let limits = slots.query_map((queue, key), |row| row.get(0))?;
     let mut limits: Vec<u16> = limits.collect::<Result<_, _>>()?;
     let mut front = Front::default();
-    let mut line = connection.prepare_cached(LINE)?;
-    let mut line = line.query((queue, key, now.as_micros()))?;
+    let mut wait_list = connection.prepare_cached(WAIT_LIST)?;
+    let mut wait_list = wait_list.query((queue, key, now.as_micros()))?;
     while limits
         .first()
         .is_none_or(|max| limits.len() < usize::from(*max))
-        && let Some(job) = line.next()?
+        && let Some(job) = wait_list.next()?
     {
         let (id, max, due_at_us, is_due): (_, _, _, bool) = job.try_into()?;
         if !is_due {
@@ -100,9 +100,9 @@ pub(super) fn admit_key_of(
     Ok(())
 }
 
-/// Admits the first jobs of all lines in which no job has a place, in a SQLite file that no store has opened.
+/// Admits the first jobs of all wait lists in which no job has a slot, in a SQLite file that no store has opened.
 ///
-/// Call it before the file's rows are copied to PostgreSQL. Release 0.2 can have left such lines, and only SQLite's sweep looks for them.
+/// Call it before the file's rows are copied to PostgreSQL. Release 0.2 can have left such wait lists, and only SQLite's sweep looks for them.
 ///
 /// # Errors
 /// Errors of the database.
@@ -115,10 +115,10 @@ pub fn admit_offline(connection: &Connection, now: Timestamp) -> Result<(), Stor
     Ok(())
 }
 
-/// Finds up to `limit` keys for a sweep: those whose requests are due, and those that have a due job beside a free place.
+/// Finds up to `limit` keys for a sweep: those whose requests are due, and those that have a due job beside a free slot.
 ///
 /// The latter are left by release 0.2, which ends a job without admitting the next. A trigger could report them, but would slow down all
-/// jobs by 7 %. So each sweep checks the lines after `cursor`, and returns where the next one goes on.
+/// jobs by 7 %. So each sweep checks the wait lists after `cursor`, and returns where the next one goes on.
 pub(super) fn keys_to_sweep(
     connection: &Connection,
     now: Timestamp,
@@ -129,7 +129,7 @@ pub(super) fn keys_to_sweep(
     let keys = requests.query_map((now.as_micros(), limit), |row| Key::try_from(row))?;
     let mut keys: BTreeSet<Key> = keys.collect::<Result<_, _>>()?;
     let mut next_key = connection.prepare_cached(NEXT_KEY)?;
-    for _ in 0..LINES_PER_SWEEP.min(limit as usize - keys.len()) {
+    for _ in 0..WAIT_LISTS_PER_SWEEP.min(limit as usize - keys.len()) {
         let next = next_key.query_row(cursor, |row| Key::try_from(row));
         let Some((queue, key)) = next.optional()? else {
             return Ok((keys, Key::default()));

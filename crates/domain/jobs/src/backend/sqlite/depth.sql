@@ -58,7 +58,7 @@ SELECT 'scheduled', l.queue, l.priority, (
 FROM lanes AS l
 WHERE l.queue IS NOT NULL
 UNION ALL
--- Jobs without a place, by the range in which they are due.
+-- Jobs without a slot, by the range in which they are due.
 SELECT due.column1, l.queue, l.priority, (
     SELECT count(*) FROM (
         SELECT 1 FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
@@ -74,7 +74,7 @@ SELECT due.column1, l.queue, l.priority, (
 FROM lanes AS l, (VALUES ('blocked', 0, :now), ('scheduled', :now + 1, 32503680000000000)) AS due
 WHERE l.queue IS NOT NULL
 UNION ALL
--- How long the jobs with a place have kept the first of their lines waiting, and how many of them run or could run.
+-- How long the jobs with a slot have blocked the first job on their wait lists, and how many of them run or could run.
 SELECT 'blocking', queue, priority, count(*) FILTER (WHERE can_run AND first_since_us <= :now), :now - min(max(since_us, first_since_us))
 FROM (
     SELECT holder.queue, holder.priority, holder.concurrency_since_us AS since_us,
@@ -91,7 +91,7 @@ FROM (
 )
 GROUP BY queue, priority
 UNION ALL
--- The same for the oldest blocked jobs, because a queue can have more jobs with a place than we read above.
+-- The same for the oldest blocked jobs, because a queue can have more jobs with a slot than we read above.
 SELECT 'blocking', holder.queue, holder.priority, 0, :now - min(max(holder.concurrency_since_us, oldest.concurrency_since_us))
 FROM lanes AS l
 CROSS JOIN stanchion_jobs_jobs AS oldest ON oldest.id IN (

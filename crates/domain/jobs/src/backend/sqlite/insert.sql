@@ -1,4 +1,4 @@
--- A job with a concurrency key starts without a place. `0007_lost_keys.sql` explains its `renewed_at_us`.
+-- A job with a concurrency key starts without a slot. `0007_lost_keys.sql` explains its `renewed_at_us`.
 INSERT INTO stanchion_jobs_jobs (
     id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, traceparent, unique_key, unique_scope, created_at_us, run_at_us, published_at_us, producer,

@@ -1,4 +1,4 @@
--- The next key that has a line, after this one.
+-- The next key that has a wait list, after this one.
 SELECT queue, concurrency_key FROM (
     SELECT * FROM (
         SELECT queue, concurrency_key FROM stanchion_jobs_jobs INDEXED BY stanchion_jobs_jobs_lines

@@ -57,7 +57,7 @@ type Unique = Option<([u8; 32], i16)>;
 /// Effects of ended attempts that concern workers.
 #[derive(Default)]
 pub(super) struct Effects {
-    /// Whether a blocked job got a place.
+    /// Whether a blocked job got a slot.
     pub(super) has_admitted: bool,
     /// Names of the jobs' queues.
     pub(super) queues: BTreeSet<String>,

@@ -1,4 +1,4 @@
--- Keys whose line nothing will move: no job has a place, and there is no request.
+-- Keys whose wait list nothing will move: no job has a slot, and there is no request.
 SELECT queue, concurrency_key FROM stanchion_jobs_jobs WHERE concurrency_key IS NOT NULL AND run_at_us = 32503680000000000
 EXCEPT
 SELECT queue, concurrency_key FROM stanchion_jobs_jobs WHERE concurrency_key IS NOT NULL AND run_at_us <> 32503680000000000

@@ -35,8 +35,8 @@ INSERT INTO stanchion_jobs_uniques SELECT randomblob(32), randomblob(16) FROM nu
 /// Statements that must use an index, with and without statistics.
 fn statements() -> Vec<&'static str> {
     let mut statements = vec![
-        admission::PLACES,
-        admission::LINE,
+        admission::SLOTS,
+        admission::WAIT_LIST,
         admission::ADMIT,
         admission::KEY,
         admission::DELETE_REQUESTS,

@@ -46,7 +46,7 @@ fn starts(job: &JobRow) -> impl Iterator<Item = Timestamp> {
         .chain(job.started_at)
 }
 
-/// A job has a place at least from its first start to its end.
+/// A job has a slot at least from its first start to its end.
 pub(super) fn check_keys(jobs: &[JobRow]) {
     let mut changes: BTreeMap<_, Vec<(Timestamp, i32)>> = BTreeMap::new();
     for job in jobs {

@@ -86,7 +86,7 @@ async fn run_jobs(subject: &Subject) {
     let claim = async || remote.claim(request("busy", 1, LONG)).await.unwrap()[0].fence;
     for _ in 0..3 {
         let key = Concurrency::new("order", 1).ok();
-        enqueue_with(subject, "in line", |job| job.concurrency = key).await;
+        enqueue_with(subject, "with a key", |job| job.concurrency = key).await;
     }
     let mut tx = subject.store.begin().await.unwrap();
     let client = jobs(subject);

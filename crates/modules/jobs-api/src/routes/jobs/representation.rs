@@ -69,9 +69,9 @@ pub(crate) struct JobView {
     input: String,
     policy: PolicyView,
     concurrency: Option<ConcurrencyView>,
-    /// Whether the job is due, but waits for a place of its concurrency key. Its `state` is `waiting`.
+    /// Whether the job is due, but waits for a slot of its concurrency key. Its `state` is `waiting`.
     blocked: bool,
-    /// The oldest job that has such a place; `null` unless this job is blocked, and for a moment before it is admitted.
+    /// The oldest job that has such a slot; `null` unless this job is blocked, and for a moment before it is admitted.
     #[schema(value_type = Option<stanchion_kernel::Uuid>)]
     blocked_by: Option<JobId>,
     /// Number of the last attempt; 0 before the first.

@@ -60,11 +60,11 @@ pub(crate) struct QueueView {
     in_flight: u64,
     /// Number of jobs without a worker that supports their kind, counted up to 10,000.
     parked: u64,
-    /// Number of jobs that are due but wait for a place of their concurrency key, counted up to 10,000. They are not part of `backlog`.
+    /// Number of jobs that are due but wait for a slot of their concurrency key, counted up to 10,000. They are not part of `backlog`.
     blocked: u64,
-    /// Time since the oldest of them became due. It also grows while a long line is moving.
+    /// Time since the oldest of them became due. It also grows while a long wait list is moving.
     oldest_blocked_age_seconds: f64,
-    /// Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
+    /// Longest time for which one job has kept its slot while another waited for it. It stays short while a long wait list is moving.
     blocking_seconds: f64,
     /// Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
     samples: u32,

@@ -210,7 +210,7 @@ exports.jobs = async (user) => {
   await user.until("/v1/webhooks", ({ items }) => items[0].paused);
   await user.audit();
 
-  // More than one page of blocked jobs, behind one that has its place.
+  // More than one page of blocked jobs, behind one that has its slot.
   const copy = { kind: "copy", queue: "erp", concurrency: { key: HOSTILE } };
   const first = await enqueue("first", { ...copy, kind: "first" });
   await user.api("POST", "/v1/jobs/bulk", { jobs: Array(30).fill(copy) });
