@@ -1,14 +1,16 @@
-//! Number of workers for a load. Pure: takes measurements of the queues and returns a number.
+//! Calculates how many workers are needed from measurements of the queues. It does no I/O.
 //!
-//! The demand, in jobs that run at the same time, is `λ·S + Q·S/T`. λ is the arrival rate in jobs per second, S the mean run
-//! time of a job, Q the backlog, and T the time in which the backlog is to be drained. λ and S are smoothed. A burst counts as
-//! backlog only, because it would be served twice if it counted as a rate too.
+//! The demand, in jobs that run at the same time, is `λ·S + Q·S/T`. λ is the arrival rate in jobs
+//! per second, S the mean run time of a job, Q the backlog, and T the time in which the backlog is
+//! to be drained. λ and S are smoothed. A sudden burst of jobs is counted in Q but not in λ,
+//! because counting it in both would start workers for it twice.
 //!
 //! * **Scaling up** is immediate.
 //! * **Scaling down** waits until the demand plus some headroom was lower for a while. A short lull therefore stops no worker,
 //!   and a demand that varies around an integer does not start and stop the same worker again and again.
-//! * **Running jobs keep their workers.** Long jobs add nothing to the demand once all of them run, but stopping their workers
-//!   would interrupt them.
+//! * **Running jobs keep their workers.** Once all long jobs have started, the formula asks for no
+//!   workers for them. The demand therefore never drops below the number of running jobs, because
+//!   stopping their workers would interrupt them.
 //! * **Idle queues need no worker.** The average arrival rate never reaches 0, so it is ignored once the queues have been unused
 //!   for a while.
 //! * **Blocked jobs** count like the backlog, but only as far as their concurrency keys let them run. 4,000 jobs of 40 keys with
@@ -209,7 +211,8 @@ impl Autoscaler {
         self.observe_with(at, load, &[])
     }
 
-    /// Like [`Autoscaler::observe`], for these queues of a measurement or for all, and with regard to their rates.
+    /// Like [`Autoscaler::observe`], but takes the load of each queue, and asks for no more workers
+    /// than a queue's rate can keep busy. Only `queues` are counted; `None` counts all.
     pub fn observe_queues(&mut self, loads: &QueueLoads, queues: Option<&[QueueName]>) -> u32 {
         let is_served = |queue: &QueueName| queues.is_none_or(|queues| queues.contains(queue));
         let unrated: Load = loads

@@ -70,8 +70,9 @@ impl Action {
 pub struct Selection {
     /// Up to [`MAX_PAGE`] ids; `None` selects by the filter alone.
     pub ids: Option<Vec<JobId>>,
-    /// Filter that every job must match. Without `ids`, a retry takes waiting jobs only if the filter names that state, and only those
-    /// that have failed, so that tomorrow's jobs do not run today.
+    /// Filter that every job must match. Without `ids`, a retry selects dead letters by default. If
+    /// the filter asks for waiting jobs, it selects only those that have already failed, so that
+    /// jobs scheduled for tomorrow do not run today.
     pub filter: Filter,
     /// [`Plan::next`] of the previous step.
     pub after: Option<JobId>,

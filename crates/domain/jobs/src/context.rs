@@ -92,8 +92,9 @@ impl Context {
         self.0.lease.stop_reason().is_some()
     }
 
-    /// Lets the worker use this job's [`Weight`](crate::Weight) for other jobs while it waits, for example for a slow download. The job
-    /// still counts against the worker's `concurrency`.
+    /// Awaits `wait`, such as a slow download, and meanwhile lets the worker use this job's
+    /// [`Weight`](crate::Weight) for other jobs. The job still counts against the worker's
+    /// `concurrency`.
     ///
     /// Afterwards, the job continues at once, even if others have started in the meantime. The worker can then be above its capacity until
     /// some of them end, so guard memory that must not be exceeded with a semaphore.
@@ -122,8 +123,8 @@ impl Context {
         result.unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Checks that this attempt still holds the job, and locks the job until the transaction ends. Later writes in the
-    /// transaction therefore come from the holder only.
+    /// Checks that this attempt still holds the job, and locks the job until the transaction ends.
+    /// No other worker can take the job over before the transaction's writes are committed.
     ///
     /// # Errors
     /// [`JobsError::Lost`]: roll the transaction back. Errors of the database.

@@ -77,8 +77,9 @@ impl Cron {
         Some(timestamp(&next.ok()?))
     }
 
-    /// Returns the last match after `fired` and up to `now`, if there is one. Earlier matches are skipped. All servers get the
-    /// same time, so it identifies the run.
+    /// Returns the latest scheduled time that is after `fired` and not after `now`, if there is
+    /// one. Earlier ones that were missed are skipped. All servers calculate the same time, so they
+    /// can use it to enqueue the job only once.
     #[must_use]
     pub fn due(&self, fired: Timestamp, now: Timestamp) -> Option<Timestamp> {
         let last = self.cron.find_previous_occurrence(&self.local(now)?, true);

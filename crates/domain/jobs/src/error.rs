@@ -7,7 +7,8 @@ use crate::model::{
     MAX_RESULT_BYTES, MAX_WORKER,
 };
 
-/// Error of a call. Nothing has changed, except possibly after [`StoreError::CommitUnknown`]: look the job up by its id.
+/// Error of a call. The call has changed nothing, unless the error is
+/// [`StoreError::CommitUnknown`]. In that case, look the job up by its id to find out.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum JobsError {
@@ -20,7 +21,8 @@ pub enum JobsError {
     /// The fence has expired: another worker holds the job, or the job has ended.
     #[error("the lease on job {0} was lost")]
     Lost(JobId),
-    /// The search for expired leases took too long, so their holders may have been unable to renew them. Nothing was changed.
+    /// The database was so slow during the search for expired leases that workers may have been
+    /// unable to renew theirs. No lease was ended.
     #[error("the database was too slow to decide which leases have expired")]
     SlowRescue,
     /// A thread of the worker cannot be started, or has died.

@@ -86,7 +86,8 @@ pub struct Restarts {
     pub first_pause: Duration,
     /// Longest pause.
     pub longest_pause: Duration,
-    /// Age from which the death of a worker starts with the first pause again.
+    /// If a worker has run for at least this long before it dies, the pause is reset to
+    /// `first_pause`.
     pub reset_after: Duration,
 }
 
@@ -166,8 +167,9 @@ impl Fleet {
         self.shown.subscribe()
     }
 
-    /// Adjusts the number of workers until `stop`, and then stops all of them. While the database is unavailable, the number does
-    /// not change. If the count of jobs reaches the statement timeout, at least one worker runs.
+    /// Adjusts the number of workers until `stop`, and then stops all of them. While the database
+    /// is unavailable, the number does not change. If the query that counts the jobs times out, the
+    /// fleet keeps at least one worker running.
     ///
     /// If the future is dropped earlier, the workers continue to run; those that called [`end_with_parent`] stop gracefully.
     ///

@@ -11,8 +11,10 @@ use crate::work::{Job, Weight};
 
 /// Handler for the jobs of a kind. Implemented by every `Fn(J::Args, Context) -> impl Future`.
 ///
-/// A job can run more than once, even on two workers at the same time after a lease has expired. Apply effects in the job's
-/// database once with [`Context::hold`] or [`Context::complete`]. For other effects, use [`Context::job_id`] as idempotency key.
+/// A job can run more than once, even on two workers at the same time after a lease has expired. To
+/// make writes to the queue's own database happen exactly once, commit them in one transaction with
+/// [`Context::complete`]. [`Context::hold`] checks before the first write that this attempt still
+/// holds the job. For other effects, use [`Context::job_id`] as an idempotency key.
 pub trait Handler<J: Job>: Send + Sync + 'static {
     /// Runs a job on the async runtime. Move long computations to a blocking thread.
     fn handle(

@@ -22,8 +22,8 @@ const LOOK_BACK: Duration = Duration::from_mins(1);
 /// Load on a queue since the previous measurement.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Load {
-    /// Number of jobs that arrived; 0 in the first measurement, which has nothing to compare with. While a wait list of blocked jobs
-    /// grows, only the jobs that get a slot count.
+    /// Number of jobs that arrived; 0 in the first measurement, which has nothing to compare with.
+    /// Jobs that only make a concurrency key's wait list longer are counted in `blocked` instead.
     pub arrived: u64,
     /// Number of jobs that completed or became dead letters.
     pub served: u64,
@@ -37,7 +37,8 @@ pub struct Load {
     pub contended_slots: u64,
     /// Number of jobs that workers hold.
     pub in_flight: u64,
-    /// Number of parked jobs. They need one worker, because only a worker can tell that it knows their kind.
+    /// Number of parked jobs. They keep one worker running, because only a running worker can tell
+    /// whether it has a handler for their kind.
     pub parked: u64,
 }
 

@@ -1,4 +1,5 @@
-//! Workers in other processes, in any language, which claim and report over a protocol of the host such as HTTP.
+//! Workers in other processes, in any language, which claim jobs and report results over a protocol
+//! that the application provides, such as HTTP.
 
 mod queue_state;
 mod reports;
@@ -54,11 +55,12 @@ pub struct RemoteConfig {
     pub longest_wait: Duration,
     /// Time after which a waiting job counts as one priority more urgent.
     pub aging: Duration,
-    /// Time for which parked jobs wait for a suitable worker. Afterwards other workers get them.
+    /// Interval at which parked jobs of all kinds return to the queue, if workers claim without
+    /// listing the [kinds](ClaimRequest::kinds) that they know.
     pub max_parked_time: Duration,
     /// Rules for inputs on which processes died.
     pub rules: RescueRules,
-    /// Queues that appear empty now.
+    /// Paused queues. A claim from one of them returns no jobs.
     pub paused: PausedQueues,
 }
 
@@ -158,8 +160,9 @@ enum Found {
 
 /// Gives jobs to workers in other processes. Cheap to clone.
 ///
-/// Shares, retries and poison work as in a [`Runner`](crate::Runner). Runners find expired leases and admit delayed
-/// jobs to their concurrency keys, so at least one must run; it needs no handlers.
+/// Priorities, retries and the isolation of crashing jobs work as in a [`Runner`](crate::Runner).
+/// At least one `Runner` must also be running, because it recovers expired leases and gives delayed
+/// jobs their concurrency slots. It needs no handlers.
 #[derive(Clone, Debug)]
 pub struct RemoteWorkers(Arc<Inner>, Reach);
 
@@ -205,8 +208,9 @@ impl RemoteWorkers {
         )
     }
 
-    /// Returns the service for a worker that may report on the jobs of these queues only; `None` is all. Other jobs do not exist for
-    /// it, even if it knows their fences. The host checks the queue of a claim.
+    /// Returns a handle that accepts heartbeats and results only for jobs in these queues; `None`
+    /// allows all. It treats other jobs as missing, even if the worker knows their fences. Claims
+    /// are not restricted, so the caller must check their queue itself.
     #[must_use]
     pub fn within(&self, queues: Option<Vec<QueueName>>) -> Self {
         Self(Arc::clone(&self.0), Reach(queues.map(Arc::from)))
@@ -220,7 +224,8 @@ impl RemoteWorkers {
 
     /// Claims jobs and waits for the first one as long as the request says. The jobs count as started.
     ///
-    /// If the future is dropped, claimed jobs return to the queue. The host bounds the number of waiting requests.
+    /// If the future is dropped, claimed jobs return to the queue. The caller must limit how many
+    /// requests wait at once.
     ///
     /// # Errors
     /// Errors of the database.
@@ -280,7 +285,8 @@ impl RemoteWorkers {
         results
     }
 
-    /// Ends an attempt that did not complete its job, and returns the job as its policy left it.
+    /// Ends an attempt that did not complete its job, and returns the updated job. Its state shows
+    /// whether it will be retried or has become a dead letter.
     ///
     /// # Errors
     /// [`JobsError::NoJob`], [`JobsError::Lost`]; errors of the database.

@@ -14,8 +14,9 @@ use crate::states::Event;
 /// Limits for the rescue of jobs, in addition to the policy of each job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RescueRules {
-    /// Number of crashes that handlers may report for an input before it is quarantined, 2 or more. A suspected input has one
-    /// crash, also after a requeue.
+    /// Number of crashes, 2 or more, after which an input is quarantined. This applies to crashes
+    /// that handlers report. Requeuing a quarantined job resets its input's count to one, not to
+    /// zero.
     pub crashes_to_quarantine: u32,
     /// Longest duration of the search for expired leases. If it takes longer, the database was too slow for renewals as well,
     /// and the holders keep their leases.
@@ -43,7 +44,8 @@ impl Default for RescueRules {
 pub struct LostLease<'a> {
     /// Policy of the job.
     pub policy: &'a Policy,
-    /// Number of earlier leases that expired while their worker held no other, since the job last ran to an end.
+    /// Number of times in a row that the job has already lost its lease while it was its worker's
+    /// only job.
     pub lone_losses: u32,
     /// Whether the attempt had started.
     pub had_started: bool,
@@ -62,7 +64,8 @@ pub struct Rescue {
     pub reason: Option<Reason>,
     /// Whether the input is suspected from now on.
     pub suspected: bool,
-    /// Maximum number of leases of the next worker that runs the suspect.
+    /// Maximum number of jobs, including this one, that a worker may hold while it runs this job as
+    /// a suspect.
     pub group_limit: u32,
     /// Whether the loss counts against [`Policy::max_lost_leases`].
     pub is_lone_loss: bool,
@@ -72,8 +75,10 @@ pub struct Rescue {
 
 /// Decides the next step. A lost lease is not a failure, but has its own limit.
 ///
-/// Any job of the worker may have killed it, so each runs next in a group of half the size, until the cause is alone. Only losses of
-/// a job that is alone count, and it takes several in a row, because workers are also killed for other reasons.
+/// Any of the worker's jobs may have killed it, so each of them runs next in a group of half the
+/// size, until the culprit runs alone. A lost lease counts against a job only if it ran alone. Even
+/// then it takes several in a row to give the job up, because workers are also killed for unrelated
+/// reasons.
 #[must_use]
 pub fn after_lost_lease(lost: &LostLease<'_>, rules: RescueRules) -> Rescue {
     let is_lone_loss = lost.leases <= 1;

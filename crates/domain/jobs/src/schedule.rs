@@ -40,7 +40,8 @@ impl Schedule {
         Ok(Self::from_row(row, Cron::parse(cron)?, job))
     }
 
-    /// Creates a schedule from a definition that the host has parsed. A row with a producer must come from
+    /// Creates a schedule from a row, with the `cron` and `job` that the application has parsed
+    /// from the row's definition. A row with a producer must come from
     /// [`JobStore::schedules`](crate::JobStore::schedules).
     #[must_use]
     pub fn from_row(row: ScheduleRow, cron: Cron, mut job: NewJob) -> Self {
@@ -66,7 +67,7 @@ impl Schedule {
     /// Enqueues the job if it is due at `now`, by the database's clock, and no other process has enqueued it.
     ///
     /// # Errors
-    /// Errors of the database. A later call makes up for the tick.
+    /// Errors of the database. The job stays due, so a later call enqueues it.
     pub async fn run(&mut self, jobs: &Jobs, now: Timestamp) -> Result<(), StoreError> {
         if !self.is_stored || self.row.fired.since(now) > MAX_LEAD {
             self.store(jobs, now).await?;

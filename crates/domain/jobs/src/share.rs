@@ -1,15 +1,20 @@
-//! Shares of the priorities: how many jobs of each queue and priority the next claim asks for. Pure.
+//! Decides how many jobs of each queue and priority the next claim asks for, so that none of them
+//! starves. It does no I/O.
 //!
 //! Queues take turns evenly. Within a queue, each priority with waiting jobs gets at least its share ([`SHARES_PERMILLE`]) of the
 //! claimed jobs. The rest ([`FREE_PERMILLE`]) goes to the most urgent priority. For this choice, a priority counts as one level
 //! more urgent for each aging period that its oldest job has waited. Aging therefore never reduces a share.
 //!
-//! The algorithm is stride scheduling. The `pass` of a priority grows by the inverse of its weight with each claimed job, and the
-//! priority with the lowest pass is next. A priority that returned fewer jobs than requested counts as empty, and is only probed
-//! until it returns a job again.
+//! The algorithm is stride scheduling. Each priority has a counter, its *pass*, and the priority
+//! with the lowest pass is served next. Each claimed job advances the pass by a step that is
+//! inversely proportional to the priority's share. A priority that returned fewer jobs than
+//! requested is assumed to be empty. Later claims still check it for new jobs, but do not plan on
+//! getting any.
 //!
-//! A queue that has run out of tokens also returns fewer jobs, but is not empty. Its priorities keep their passes, or the most urgent one
-//! would get every token. The queue itself saves up no turns while its rate holds it back, and takes none away from other queues.
+//! A queue that has reached its rate limit also returns fewer jobs than requested, but is not
+//! treated as empty. Its priorities keep their passes, because otherwise the most urgent one would
+//! get every token. While the queue is throttled, it does not reduce what other queues get, and it
+//! earns no credit with which to catch up later.
 
 mod queue;
 
@@ -89,8 +94,9 @@ impl Shares {
         }
     }
 
-    /// Records the jobs of a claim. Returns how many more are worth a further claim, because priorities that were expected to
-    /// have jobs were empty.
+    /// Records which jobs a claim returned. A claim can fall short because a priority was
+    /// unexpectedly empty while others still have jobs. In that case this returns how many jobs to
+    /// ask for in another claim right away, and otherwise 0.
     pub fn record(&mut self, request: &Request, batch: &Batch, now: Duration) -> u32 {
         let jobs = &batch.jobs;
         let is_throttled = |name: &QueueName| batch.throttled.iter().any(|one| one.queue == *name);

@@ -15,7 +15,8 @@ pub enum State {
     Parked,
     /// The job is done.
     Completed,
-    /// The job was given up. It is a dead letter, which can be requeued or discarded.
+    /// The job has failed and is no longer retried. It is a dead letter, which can be requeued or
+    /// discarded.
     Dead,
     /// The job was cancelled on request, or is a discarded dead letter.
     Cancelled,

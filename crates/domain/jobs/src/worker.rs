@@ -22,7 +22,8 @@ use crate::error::Invalid;
 use crate::handler::Handlers;
 use crate::schedule::Schedule;
 
-/// A worker. Run one in each process, because a suspected job must be the only one in its process.
+/// A worker. Run only one per process. To find out which job crashes a process, the queue runs a
+/// suspected job alone on its worker, and a second worker in the same process would defeat that.
 #[derive(Debug)]
 pub struct Runner {
     job_store: Arc<dyn JobStore>,

@@ -31,9 +31,10 @@ pub const MAX_RATES: u32 = 1000;
 /// Lead of a stored time that [`JobStore::rewind`] tolerates.
 pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
 
-/// The jobs of a database, with their leases.
+/// Stores jobs and their leases in a database.
 ///
-/// Each call is one transaction, except for the calls that take the caller's. Each call is bounded by its arguments.
+/// Each call runs in its own transaction, unless it takes the caller's as an argument. A call's
+/// arguments limit how much work it does.
 ///
 /// The conformance suite has a case for each of these promises:
 /// * An enqueued job is never lost.
@@ -43,18 +44,20 @@ pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
 /// * A completed or cancelled job never runs again. Only a dead letter can be requeued.
 /// * Within a queue and priority, jobs are claimed in the order of `run_at`. A job whose transaction commits late can be
 ///   overtaken.
-/// * No more jobs of a concurrency key can be claimed than its limit allows, and none stays blocked beside a free slot for longer than
-///   until the next [`JobStore::sweep`].
+/// * No more jobs of a concurrency key can be claimed than its limit allows. If a slot is free, a
+///   blocked job gets it by the next [`JobStore::sweep`] at the latest.
 /// * All claims together take jobs from a queue no faster than its [`Rate`].
 ///
 /// # Errors
-/// After [`StoreError::CommitUnknown`] the call may have taken effect. After every other error it has not.
-/// It is safe to repeat a call after an unknown commit: [`JobStore::job`] finds an enqueued job, a
-/// repeated settlement returns [`Verdict::Lost`], and the jobs of an unknown claim are rescued when the lease expires.
+/// After [`StoreError::CommitUnknown`] the call may have taken effect. After every other error it
+/// has not. It is safe to repeat a call after an unknown commit: [`JobStore::job`] finds an
+/// enqueued job, a repeated settlement returns [`Verdict::Lost`], and jobs that were claimed
+/// without the caller learning of it return to the queue when their lease expires.
 #[async_trait]
 pub trait JobStore: Send + Sync + fmt::Debug {
-    /// Subscribes to hints about new jobs in these queues. Hints can be lost, so poll as well. Subscribe before the first claim, so that
-    /// no hint is missed in between.
+    /// Subscribes to hints, which are notifications that these queues may have new jobs. Hints can
+    /// be lost, so poll as well. Subscribe before the first claim, so that no hint is missed in
+    /// between.
     fn listen(&self, queues: &[QueueName]) -> Listener;
 
     /// Enqueues all jobs or none. Returns one result for each job, in the same order. The caller has validated the jobs
@@ -63,9 +66,11 @@ pub trait JobStore: Send + Sync + fmt::Debug {
 
     /// Claims due jobs, at most [`Quota::jobs`](super::Quota::jobs) of each quota and [`Claim::max_jobs`] in all.
     ///
-    /// Jobs with a suspected input are set aside for [`JobStore::claim_suspected`].
-    /// A worker that holds suspects gets no more jobs than their group limits allow, and a queue with a rate gives one job for each token.
-    /// The result can therefore be shorter than the quota although more jobs are due.
+    /// Jobs with a suspected input are set aside for [`JobStore::claim_suspected`]. A worker that
+    /// holds such a job gets no more jobs in total than that job's
+    /// [group limit](crate::rescue::Rescue::group_limit), and a queue with a rate hands out only as
+    /// many jobs as it has tokens. The result can therefore be shorter than the quota although more
+    /// jobs are due.
     async fn claim_batch(&self, claim: Claim) -> Result<Batch, StoreError>;
 
     /// Claims as [`JobStore::claim_batch`] does, and returns only the jobs.
@@ -73,19 +78,23 @@ pub trait JobStore: Send + Sync + fmt::Debug {
         Ok(self.claim_batch(claim).await?.jobs)
     }
 
-    /// Claims as [`JobStore::claim_batch`] does, unless the queues have a due suspect or a parked job of one of these kinds. That is rare,
-    /// so this saves the round trips of [`JobStore::has_suspected`] and [`JobStore::unpark`].
+    /// Claims as [`JobStore::claim_batch`] does, unless the queues have a due suspect or a parked
+    /// job of one of these kinds. Both are rare, so this usually saves the round trips of calling
+    /// [`JobStore::has_suspected`] and [`JobStore::unpark`] first.
     ///
-    /// After `None` nothing has changed, and the caller makes the separate calls. That is the default, which suits an embedded database.
+    /// If it returns `None`, nothing has changed, and the caller must make those calls separately.
+    /// The default implementation always returns `None`, because an embedded database has no round
+    /// trips to save.
     async fn try_claim(&self, claim: Claim, kinds: &[Kind]) -> Result<Option<Batch>, StoreError> {
         let _ = (claim, kinds);
         Ok(None)
     }
 
-    /// Renews leases until `lease` from now, and stores progress. Returns one status for each heartbeat, in the same order.
+    /// Renews leases so that they expire `lease` from now, and stores progress. Returns one status
+    /// for each heartbeat, in the same order.
     ///
-    /// If a transaction of the holder has locked the job, the status is [`LeaseStatus::Held`] and a later call renews the
-    /// lease.
+    /// If the worker has locked the job in a transaction of its own, the lease is not renewed until
+    /// a later call, but the status is still [`LeaseStatus::Held`].
     async fn renew(
         &self,
         heartbeats: Vec<Heartbeat>,
@@ -96,8 +105,9 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// settlement, in the same order.
     ///
     /// * A job with a requested cancellation is cancelled instead of retried.
-    /// * A crash makes the input suspected. If a suspected job ends without a crash, its input is cleared,
-    ///   unless the job was only given back.
+    /// * A crash makes the input suspected. If a suspect's attempt ends without a crash, the input
+    ///   is no longer suspected. That does not apply if the handler may never have processed the
+    ///   input, as when the job is given back or parked.
     /// * [`Reason::Poison`](crate::Reason::Poison) counts as one more crash if the attempt had started.
     async fn settle(&self, settlements: Vec<Settlement>) -> Result<Vec<Verdict>, StoreError>;
 
@@ -114,8 +124,10 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Completes jobs and returns their attempts, in any order. This saves the round trip of [`JobStore::running`]. Of several reports
     /// with one fence, only the first counts.
     ///
-    /// It skips expired fences, locked jobs and jobs outside of a report's queues, for which the caller makes the separate calls. The
-    /// default skips all jobs, which suits an embedded database.
+    /// It skips stale fences, locked jobs and jobs outside of [`CompletionReport::within`]. For
+    /// those, the caller falls back to [`JobStore::running`] and [`JobStore::try_settle`]. The
+    /// default implementation skips all jobs, because an embedded database has no round trips to
+    /// save.
     async fn try_complete(
         &self,
         reports: Vec<CompletionReport>,
@@ -134,8 +146,10 @@ pub trait JobStore: Send + Sync + fmt::Debug {
 
     /// Enqueues jobs as [`JobStore::enqueue`] does, in the caller's transaction. The jobs exist once it commits.
     ///
-    /// On PostgreSQL, jobs without a unique key can travel with the next statement or the commit, which then reports their errors. Jobs
-    /// with a concurrency key wait there for the next [`JobStore::sweep`], so that a long transaction does not hold up their key.
+    /// On PostgreSQL, the insert of jobs without a unique key may be deferred until the
+    /// transaction's next statement or its commit, which then returns any error of the insert. Jobs
+    /// with a concurrency key get their slot only from the first [`JobStore::sweep`] after the
+    /// commit, so that a long transaction does not keep their key locked.
     async fn enqueue_in(
         &self,
         tx: &mut dyn Transaction,
@@ -160,20 +174,26 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Returns the running attempts with these fences, in any order. Expired fences are omitted.
     async fn running(&self, fences: Vec<Fence>) -> Result<Vec<RunningAttempt>, StoreError>;
 
-    /// Whether it is the turn of a suspect: one is due, and no more urgent job of its queue is. Each `aging` that the suspect has
-    /// waited counts as one priority.
+    /// Returns whether a suspect should be claimed next. A suspect is a job whose input may have
+    /// crashed a worker. It is next if it is due and no more urgent job in its queue is, or if it
+    /// has already reserved a worker. For each `aging` period that it has waited, it counts as one
+    /// level more urgent.
     async fn has_suspected(
         &self,
         queues: Vec<QueueName>,
         aging: Duration,
     ) -> Result<bool, StoreError>;
 
-    /// Claims the most urgent due job with a suspected input, unless the leases of the worker would then exceed the group limit of
-    /// one of its suspects. The job then reserves one such worker, whose other claims are empty for a while. Call [`JobStore::start`]
-    /// when it starts.
+    /// Claims the most urgent due job with a suspected input. Call [`JobStore::start`] when it
+    /// starts.
     ///
-    /// [`Claimed::crashes`] is the number of processes that died on the input. If it reaches the limit, the caller settles
-    /// the job with [`Reason::Poison`].
+    /// Returns `None` if the worker would then hold more jobs than the
+    /// [group limit](crate::rescue::Rescue::group_limit) of this suspect, or of one that it already
+    /// holds. The suspect then reserves this worker, unless it has reserved another. For a while,
+    /// the worker's ordinary claims return no jobs, so that it makes room.
+    ///
+    /// [`Claimed::crashes`] is the number of processes that died on the input. If it has reached
+    /// [`RescueRules::crashes_to_quarantine`], the caller settles the job with [`Reason::Poison`].
     async fn claim_suspected(
         &self,
         queues: Vec<QueueName>,
@@ -198,22 +218,28 @@ pub trait JobStore: Send + Sync + fmt::Debug {
             .await
     }
 
-    /// Corrects jobs that were changed while the clock was more than ten seconds ahead, and returns their number.
+    /// Repairs jobs after the database's clock was set back, and returns their number. Without
+    /// this, times that were written while the clock was more than ten seconds ahead would delay
+    /// those jobs.
     ///
-    /// Up to `limit` leases start again. Among the next `limit` jobs of each queue and priority, retries and jobs without a delay
-    /// become due.
+    /// It restarts up to `limit` such leases from now. It also checks the next `limit` waiting jobs
+    /// of each queue and priority, and makes those due that are retries or were enqueued without a
+    /// delay.
     async fn rewind(
         &self,
         queues: Vec<(QueueName, Priority)>,
         limit: u32,
     ) -> Result<u64, StoreError>;
 
-    /// Admits the blocked jobs that no enqueue and no end of a job could admit, such as delayed ones. It handles up to `limit` requests to
-    /// look at a concurrency key, and returns their number. A [`Runner`](crate::Runner) calls it once in each poll interval.
+    /// Gives free slots of concurrency keys to blocked jobs. Most jobs get their slot when they are
+    /// enqueued or when another job ends. For the others, such as delayed jobs, a request to check
+    /// their key later is stored. This call handles up to `limit` of those requests, and returns
+    /// their number. A [`Runner`](crate::Runner) calls it once in each poll interval.
     async fn sweep(&self, limit: u32) -> Result<u64, StoreError>;
 
-    /// Gives a queue a rate. A new rate starts with its burst, and a changed one keeps the number of used tokens. Returns `false` and
-    /// changes nothing if [`MAX_RATES`] other queues have one.
+    /// Gives a queue a rate. A new rate starts with a full token bucket. If the queue already has a
+    /// rate, the tokens that it has used stay used. Returns `false` and changes nothing if
+    /// [`MAX_RATES`] other queues have one.
     async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError>;
 
     /// Removes the rate of a queue. Returns whether it had one.
@@ -229,12 +255,16 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Lists up to `limit` kinds of the parked jobs of a queue.
     async fn parked_kinds(&self, queue: QueueName, limit: u32) -> Result<Vec<Kind>, StoreError>;
 
-    /// Extends up to `limit` expired leases until `lease` from now, and returns their number. Use it after an outage, in which
-    /// no worker could renew its leases.
+    /// Extends up to `limit` expired leases so that they expire `lease` from now, and returns their
+    /// number. Use it after an outage, in which no worker could renew its leases.
     async fn prolong(&self, lease: Duration, limit: u32) -> Result<u64, StoreError>;
 
-    /// Requeues up to `limit` jobs that claims or rescues have skipped because their transactions committed late. Returns their
-    /// number. The default is for databases whose claims skip no jobs.
+    /// Finds up to `limit` waiting jobs and expired leases that were missed because their
+    /// transactions committed late, and returns their number. The next claim or rescue then sees
+    /// them.
+    ///
+    /// On PostgreSQL, claims and rescues resume near where the previous call stopped, so they can
+    /// miss such rows. The default implementation does nothing.
     async fn requeue_skipped(&self, limit: u32) -> Result<u64, StoreError> {
         let _ = limit;
         Ok(0)
@@ -289,16 +319,18 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Number of jobs that each worker holds.
     async fn holders(&self) -> Result<Vec<(Worker, u64)>, StoreError>;
 
-    /// Requeues dead letters, the oldest first. Their failures and lost leases are reset; ids, attempts and traces
-    /// stay. Poison stays suspected. A dead letter is skipped if another job has its unique key.
+    /// Requeues dead letters, the oldest first. Their counts of failures and lost leases are reset,
+    /// but they keep their ids, attempt history and trace context. A job that was quarantined as
+    /// poison runs as a suspect again. A dead letter is skipped if another job has its unique key.
     async fn requeue(&self, requeue: Requeue) -> Result<Changed, StoreError>;
 
-    /// Deletes up to `limit` ended jobs that are older than their retention, and returns their number. Also deletes suspected
-    /// inputs without a crash within [`Retention::suspected`].
+    /// Deletes up to `limit` ended jobs that are older than their retention, and returns their
+    /// number. Also forgets suspected inputs whose last crash is older than
+    /// [`Retention::suspected`].
     async fn prune(&self, keep: Retention, limit: u32) -> Result<u64, StoreError>;
 
-    /// Enqueues the job of a schedule for a tick. Returns `None` if any server has fired that tick or a later one, or if the
-    /// schedule does not exist.
+    /// Enqueues a schedule's job for `tick`, which is one of its scheduled times. Returns `None` if
+    /// any server has fired that tick or a later one, or if the schedule does not exist.
     async fn fire(
         &self,
         schedule: &str,
@@ -306,12 +338,19 @@ pub trait JobStore: Send + Sync + fmt::Debug {
         job: NewJob,
     ) -> Result<Option<Enqueued>, StoreError>;
 
-    /// Creates or replaces a schedule, and returns its last fired tick. A new schedule starts at [`ScheduleRow::fired`], so that only
-    /// later ticks are due. So does one whose definition changes, or whose last tick is more than a minute ahead of the clock.
+    /// Creates or replaces a schedule, and returns the last tick that it has fired.
     ///
-    /// A schedule with a producer gets `None` if another producer has its name, or if it would exceed [`MAX_SCHEDULES`] or
-    /// [`MAX_SCHEDULES_PER_PRODUCER`]. So that it undoes no concurrent change, it also gets `None` unless `replaces` is the definition that
-    /// [`JobStore::schedules`] lists under its name, or `None` for a new name.
+    /// For a new schedule, all ticks up to [`ScheduleRow::fired`] count as fired, so only later
+    /// ones enqueue a job. The same applies if the definition changes, or if the stored tick is
+    /// more than a minute in the future because the clock was set back.
+    ///
+    /// For a schedule with a producer, this changes nothing and returns `None` if:
+    ///
+    /// * another producer has a schedule with this name,
+    /// * it would exceed [`MAX_SCHEDULES`] or [`MAX_SCHEDULES_PER_PRODUCER`], or
+    /// * `replaces` is not the definition that [`JobStore::schedules`] now lists under this name.
+    ///   Pass the definition that you have read, or `None` for a new name, so that you cannot
+    ///   overwrite a concurrent change.
     async fn put_schedule(
         &self,
         row: ScheduleRow,
@@ -321,7 +360,8 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Lists the schedules that have a producer, by name.
     async fn schedules(&self) -> Result<Vec<ScheduleRow>, StoreError>;
 
-    /// Deletes a schedule of the producer `of`, or with `None` of any producer. Returns whether it existed.
+    /// Deletes a schedule if it belongs to the producer `of`. With `None`, it may belong to any
+    /// producer. Returns whether it existed.
     async fn delete_schedule(&self, name: String, of: Option<String>) -> Result<bool, StoreError>;
 
     /// The time by the database's clock.
@@ -333,15 +373,16 @@ pub trait JobStore: Send + Sync + fmt::Debug {
 pub struct ScheduleRow {
     /// Name of the schedule.
     pub name: String,
-    /// Description of its times and its job, in a format of the host.
+    /// Text that describes when the schedule fires and what it enqueues. The application chooses
+    /// the format.
     pub definition: String,
     /// Owner of a schedule that exists only in the database; `None` for one from code or a configuration.
     pub producer: Option<String>,
-    /// Time up to which no tick is due anymore.
+    /// Scheduled times up to and including this one count as fired, and enqueue no further job.
     pub fired: Timestamp,
 }
 
-/// A running attempt, with the fields of its job that decide about its end.
+/// A running attempt, with the job's fields that are needed to decide what happens when it ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunningAttempt {
     /// Fence of the attempt.
@@ -371,7 +412,8 @@ pub struct RunningAttempt {
 pub struct RescueScope {
     /// Queues of the jobs; `None` for all.
     pub queues: Option<Vec<QueueName>>,
-    /// Time since the last outage. Longer leases stay, because the next heartbeat of their holders may not be due yet.
+    /// Time since the caller started or recovered from an outage. Leases with a longer duration are
+    /// not ended, because their workers may not have had a chance to renew them yet.
     pub uptime: Duration,
 }
 
@@ -427,7 +469,8 @@ pub struct Filter {
     pub input: Option<InputHash>,
     /// Concurrency key of the job.
     pub concurrency_key: Option<ConcurrencyKey>,
-    /// Whether the job is [blocked](JobRow::blocked). This is for lists; an action with it selects no jobs.
+    /// Whether the job is [blocked](JobRow::blocked). Only lists support this filter. If it is set,
+    /// a [cleanup action](crate::cleanup::Action) selects no jobs.
     pub blocked: Option<bool>,
     /// Queues that the caller may see.
     pub within: Option<Vec<QueueName>>,
@@ -451,7 +494,7 @@ pub enum Range {
     After(Option<JobId>, u32),
 }
 
-/// The fields by which a job is selected.
+/// The fields of a job that a [`Filter`] is matched against, without its arguments or history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Summary {
     /// Id of the job.
@@ -490,8 +533,9 @@ pub struct Throughput {
     pub served: u64,
     /// Total duration of their last attempts.
     pub ran: Duration,
-    /// Jobs that were cancelled while they were due. Delayed jobs and discarded dead letters were no load, so they do not count, and
-    /// neither do jobs with a concurrency key, which may have been blocked.
+    /// Jobs that were cancelled while they were due. This measures load, so it leaves out jobs that
+    /// needed no worker: delayed jobs and discarded dead letters. It also leaves out jobs with a
+    /// concurrency key, because they may have been blocked.
     pub cancelled: u64,
 }
 
@@ -537,11 +581,11 @@ pub struct Changed {
 /// Reason why a job is skipped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SkipReason {
-    /// This job has the same unique key.
+    /// Another job, which has this id, holds the same unique key.
     Duplicate(JobId),
     /// The new arguments would be too large.
     ArgsTooLarge,
-    /// No selectable job has this id, or the action does not apply to its state.
+    /// No job with this id matches the filter, or the action does not apply to its state.
     NoMatch,
     /// The job is locked, or has changed its state since it was selected.
     Busy,

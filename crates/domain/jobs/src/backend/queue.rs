@@ -8,7 +8,7 @@ use crate::model::{Claimed, Fence, JobResult, LeaseId, Priority, Progress, Queue
 /// Owner and duration of a new lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Holder {
-    /// Name of the worker. Leases with the same name count as those of one process.
+    /// Name of the worker. All leases under one name are assumed to belong to the same process.
     pub worker: Worker,
     /// Id of the lease, new for each call.
     pub lease: LeaseId,
@@ -47,7 +47,8 @@ pub struct Batch {
     pub jobs: Vec<Claimed>,
     /// The claim's queues whose rates allow no further job now.
     pub throttled: Vec<Throttled>,
-    /// Whether the worker could get no job, because it holds suspects or is reserved for one. Other workers may still find some.
+    /// Whether the worker may not take any more jobs now, because it is running a suspect or must
+    /// make room for one. Other workers may still find some.
     pub is_worker_full: bool,
 }
 
@@ -109,7 +110,8 @@ pub struct QueueDepth {
     pub priority: Priority,
     /// Jobs that are due, counted up to the limit of the call.
     pub backlog: u64,
-    /// Longest wait in the backlog, without the time of earlier attempts.
+    /// Longest time that a job in the backlog has waited. For a retry, only the wait for its next
+    /// attempt counts.
     pub oldest_age: Duration,
     /// Jobs without a failure that become due later, counted up to the limit of the call.
     pub scheduled: u64,
@@ -127,8 +129,9 @@ pub struct QueueDepth {
     pub oldest_blocked_age: Duration,
     /// Longest time for which one job has kept its slot while another waited for it. It stays short while a long wait list is moving.
     pub blocking_age: Duration,
-    /// Jobs that run or could run now, and whose slot a blocked job waits for. The blocked jobs can keep this many worker slots busy. Only
-    /// the first 10,000 slots of a queue are examined.
+    /// Number of concurrency slots that blocked jobs are waiting for, and whose current job is
+    /// running or could run now. The blocked jobs can keep at most this many worker slots busy.
+    /// Only the first 10,000 slots of a queue are examined.
     pub contended_slots: u64,
 }
 

@@ -11,7 +11,8 @@ use crate::error::Invalid;
 
 /// Maximum size of a job's arguments in bytes. Put larger data into the object store and its key into the arguments.
 pub const MAX_ARGS_BYTES: usize = 64 * 1024;
-/// Maximum size of a job's result in bytes. A request that completes 100 jobs stays small.
+/// Maximum size of a job's result in bytes. It is low so that a request that completes 100 jobs
+/// stays small.
 pub const MAX_RESULT_BYTES: usize = 4 * 1024;
 /// Maximum nesting of objects in a patch.
 const MAX_PATCH_DEPTH: u32 = 128;
@@ -145,7 +146,8 @@ fn merge(target: &str, patch: &RawValue, depth: u32) -> serde_json::Result<Box<R
 pub struct InputHash(pub [u8; 32]);
 
 impl InputHash {
-    /// Returns the hash that belongs to one job only.
+    /// Returns a hash that is unique to this job, so that its crashes affect no other job. This is
+    /// the default.
     #[must_use]
     pub fn of_job(id: JobId) -> Self {
         Self(*blake3::hash(id.0.as_bytes()).as_bytes())

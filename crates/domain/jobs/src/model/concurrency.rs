@@ -42,13 +42,15 @@ impl FromStr for ConcurrencyKey {
     }
 }
 
-/// Limit for the jobs with one key that run at the same time in a queue, across all workers.
+/// Limits how many jobs with the same key run at once in a queue, across all workers.
 ///
-/// The key has `max` slots. A job asks for one when it is due, and gets it after the jobs that asked earlier, whatever their priorities.
-/// It keeps the slot until it is completed, dead or cancelled, so a newer job cannot run during its retries. If the jobs of a key
-/// disagree about `max`, that of the oldest counts.
+/// The key has `max` slots. A job joins the key's wait list when it is due, and slots are handed
+/// out in that order, regardless of priority. A job keeps its slot until it is completed, dead or
+/// cancelled, so a newer job cannot overtake it while it waits for a retry. If jobs with the same
+/// key have different values of `max`, the oldest job's value applies.
 ///
-/// A handler whose lease has expired may still be running beside the next one. Let the system that it writes to reject old versions.
+/// A handler whose lease has expired may still be running when the next one starts. If that
+/// matters, send a version with each write, and have the receiving system reject older ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Concurrency {
     key: ConcurrencyKey,

@@ -10,10 +10,12 @@ use super::{
 use crate::error::Invalid;
 use crate::states::State;
 
-/// A job to enqueue. Its fields are valid by construction, except for those that [`NewJob::check`] checks.
+/// A job to enqueue. The types of its fields guarantee valid values, except for `policy` and
+/// `run_at`, which [`NewJob::check`] validates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewJob {
-    /// Id from `kernel`'s `Ids`. After an unknown commit it shows whether the job was stored.
+    /// Id of the job, for example from [`Jobs::next_id`](crate::Jobs::next_id). If you do not know
+    /// whether the enqueue has committed, look the job up by this id.
     pub id: JobId,
     /// Kind, which selects the handler.
     pub kind: Kind,
@@ -37,7 +39,7 @@ pub struct NewJob {
     pub traceparent: Option<Traceparent>,
     /// Time at which the message of the job was published to a broker, for `stanchion_jobs_publish_to_completion_seconds`.
     pub published_at: Option<Timestamp>,
-    /// Identity of the producer, for hosts that let producers read their own jobs.
+    /// Who enqueued the job, for applications that let each producer read its own jobs.
     pub producer: Option<String>,
 }
 
@@ -62,7 +64,8 @@ impl NewJob {
         }
     }
 
-    /// Copies the job with another id. The copy shares the input only if that is named content.
+    /// Copies the job with another id. If the job has the default input hash, which is derived from
+    /// its id, the copy gets its own. Any other input hash is kept.
     #[must_use]
     pub fn with_id(&self, id: JobId) -> Self {
         let mut copy = Self { id, ..self.clone() };
@@ -104,7 +107,8 @@ pub enum RunAt {
     At(Timestamp),
 }
 
-/// Unique key of a job. A second job with the same queue, kind and key is not enqueued while the first is in scope.
+/// Unique key of a job. A second job with the same queue, kind and key is not enqueued while the
+/// first one is in a state that its [`UniqueScope`] covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unique {
     /// Hash of queue, kind and key, from [`Unique::key`].
@@ -131,13 +135,14 @@ impl Unique {
 /// States in which a unique job blocks duplicates. Each scope includes the ones before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum UniqueScope {
-    /// Until its first attempt starts. A duplicate that arrives later runs after it.
+    /// Until its first attempt starts. From then on, another job with the same key can be enqueued.
     ///
     /// Only this scope guarantees that a job with the key starts after the enqueuing transaction has committed.
     Unstarted,
     /// Until the job has ended.
     Unfinished,
-    /// Until the job has ended; a dead letter keeps its key.
+    /// Until the job is completed or cancelled. Unlike with `Unfinished`, a dead letter still
+    /// blocks duplicates.
     UnfinishedOrDead,
     /// Until its history is deleted.
     Remembered,
@@ -251,7 +256,8 @@ pub struct JobRow {
     pub worker: Option<String>,
     /// Time of the enqueue.
     pub created_at: Timestamp,
-    /// Earliest start of the next attempt. When a job gets a slot of its concurrency key, this becomes the current time.
+    /// Earliest start of the next attempt. For a job with a concurrency key, this is reset to the
+    /// time at which the job gets a slot.
     pub run_at: Timestamp,
     /// Start of the last attempt; `None` if it has not started.
     pub started_at: Option<Timestamp>,
@@ -273,7 +279,9 @@ pub struct JobRow {
     pub concurrency: Option<Concurrency>,
     /// Whether the job is due, but waits for a slot of its concurrency key.
     pub blocked: bool,
-    /// The oldest job that has one of those slots. A blocked job has none for a moment if only the next sweep will admit it.
+    /// For a blocked job, the oldest job that holds a slot of its concurrency key. It can briefly
+    /// be `None` while all slots are free and the job waits for the next
+    /// [sweep](crate::JobStore::sweep).
     pub blocked_by: Option<JobId>,
 }
 

@@ -20,7 +20,8 @@ pub struct QueueName(Arc<str>);
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Kind(Arc<str>);
 
-/// Name of a worker: 1 to [`MAX_WORKER`] printable ASCII characters. Leases are counted by name to isolate suspected jobs.
+/// Name of a worker: 1 to [`MAX_WORKER`] printable ASCII characters. The database counts the jobs
+/// held under each name, so that a job suspected of a crash can run with fewer others, or alone.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Worker(Arc<str>);
 
@@ -53,8 +54,9 @@ impl Kind {
 }
 
 impl Worker {
-    /// Makes the name private to `owner`, such as an API key. Another owner's worker with the same name is then a different worker, and
-    /// cannot block this one by holding a suspect. Jobs show only the name.
+    /// Makes the name private to `owner`, such as an API key. If another owner uses the same name,
+    /// the two count as different workers, so a suspect that one of them runs cannot keep the other
+    /// from claiming jobs. A job's `worker` field shows the name without the owner.
     #[must_use]
     pub fn owned_by(&self, owner: &str) -> Self {
         let hash = blake3::hash(owner.as_bytes()).to_hex();

@@ -10,8 +10,9 @@ pub struct Policy {
     /// Number of failures, 1 to 1000, after which the job becomes a dead letter. A shutdown, a snooze, an outage and an expired
     /// lease do not count as failures.
     pub max_attempts: u16,
-    /// Number of expired leases in a row, 1 to 1000, that are tolerated. One more makes the job a dead letter. A lease counts only if
-    /// its worker held no other.
+    /// Number of expired leases in a row, 1 to 1000, that are tolerated. One more makes the job a
+    /// dead letter. An expired lease counts only if this was the worker's only job, because
+    /// otherwise another job may have killed the worker.
     pub max_lost_leases: u16,
     /// Maximum duration of an attempt, 1 ms to 24 h. The lease is not renewed after it.
     pub timeout: Duration,

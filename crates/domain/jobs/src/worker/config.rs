@@ -13,7 +13,7 @@ pub type LinkTrace = fn(&tracing::Span, &Traceparent);
 pub struct WorkerConfig {
     /// Name of the worker, unique among all processes. The database counts leases by it.
     pub name: Name,
-    /// Queues to claim from, in even turns.
+    /// Queues to claim from. Those with waiting jobs get equal shares of the claimed jobs.
     pub queues: Vec<QueueName>,
     /// Queues that are skipped now.
     pub paused: PausedQueues,
@@ -29,7 +29,8 @@ pub struct WorkerConfig {
     /// Interval at which an idle worker looks for jobs, in addition to notifications. It limits how late a delayed job starts, and
     /// is also the interval of the [sweep](crate::JobStore::sweep) for blocked jobs.
     pub poll: Duration,
-    /// Time for which a busy worker collects free slots before it claims again.
+    /// Longest time that a busy worker waits for more of its jobs to finish before it claims again,
+    /// so that it can claim a larger batch.
     pub linger: Duration,
     /// Maximum number of results that are stored in one call, at least 1.
     pub settle_batch: usize,
@@ -41,8 +42,9 @@ pub struct WorkerConfig {
     pub aging: Duration,
     /// Rules for jobs whose lease has expired.
     pub rules: RescueRules,
-    /// Whether the worker also ends expired leases of other queues. Switch it off if their workers send heartbeats to another
-    /// process, because this one cannot notice an outage of that process.
+    /// Whether the worker also ends expired leases of other queues. Switch it off if the workers of
+    /// those queues renew their leases through another process, such as an HTTP server. This worker
+    /// would not notice an outage of that process, and would take jobs away from healthy workers.
     pub rescues_all_queues: bool,
     /// Time for which ended jobs are kept.
     pub retention: Retention,
