@@ -13,7 +13,8 @@ const REPLICATE_WITH_STATE: &str = concat!(
 /// Number of callers that can share a commit.
 const MAX_CALLERS: usize = 1_000;
 
-/// Lets a caller that finds a write already done report it as safely as if it had committed that write itself.
+/// Waits until data that the caller has read is also on the synchronous standby. Use it before
+/// reporting success for a retried request whose write turns out to be done already.
 ///
 /// PostgreSQL commits locally, and then waits for its synchronous standby. If the session or the server ends during that wait, the
 /// transaction becomes visible although the standby may not have it. A retry would find it and report success, and a failover would then
@@ -60,8 +61,10 @@ impl Barrier {
         )))
     }
 
-    /// Checks that what was read since the barrier was taken justifies refusing a write for good. A standby can lack the cart that a
-    /// customer has just paid for, for example. This needs no round trip.
+    /// Checks that the reads since the barrier was taken came from a primary. Call it before
+    /// rejecting a write permanently because of what you have read. A lagging standby could, for
+    /// example, be missing the cart that a customer has just paid for, and "not found" would then
+    /// be wrong. This needs no round trip.
     ///
     /// # Errors
     /// [`StoreError::ReadOnly`] if the server was read-only, or this process has used a read-only one in the meantime.
@@ -77,8 +80,9 @@ impl Barrier {
         Ok(())
     }
 
-    /// Returns a statement that makes the commit of its transaction wait in the same way, even if that writes nothing. It does not notice a
-    /// cancellation.
+    /// Returns a statement that makes its transaction's commit wait for the synchronous standby,
+    /// even if the transaction writes nothing else. Unlike [`Barrier::wait`], it does not fail if
+    /// someone cancels the wait.
     pub fn at_commit() -> PgQuery {
         query(REPLICATE)
     }

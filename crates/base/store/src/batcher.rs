@@ -14,8 +14,8 @@ const MAX_RUNNING: usize = 8;
 
 /// Combines concurrent calls into batches.
 ///
-/// Calls that arrive while a batch runs form the next batch; there is no timer, and a single caller does not wait. A batch starts
-/// after all its calls.
+/// Calls that arrive while a batch runs form the next batch; there is no timer, and a single caller
+/// does not wait. A call never joins a batch that has already started.
 pub struct Batcher<I, O> {
     max_batch_size: usize,
     run: Run<I, O>,
@@ -30,7 +30,9 @@ struct Call<I, O> {
 }
 
 impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
-    /// Creates a batcher. `run` returns one result for each item, in the same order. No call joins a batch that has `max_batch_size` items.
+    /// Creates a batcher. `run` returns one result for each item, in the same order. A batch
+    /// accepts no more calls once it has `max_batch_size` items. The items of one call are never
+    /// split, so a batch can be larger than that.
     pub fn new<F>(max_batch_size: usize, run: impl Fn(Vec<I>) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Vec<O>> + Send + 'static,

@@ -15,7 +15,8 @@ pub struct StoreConfig {
     /// Largest number of connections of this process (PostgreSQL, at least 2) or of reader threads (SQLite, at least 1).
     /// The three [`Reserved`](crate::Reserved) ones are additional.
     pub max_connections: u32,
-    /// Timeout for a connection, a write lock or a place in a queue. The error is [`StoreError::Busy`](crate::StoreError::Busy).
+    /// Longest wait for a connection, for a write lock, or for room in an internal queue. The error
+    /// is [`StoreError::Busy`](crate::StoreError::Busy).
     pub acquire_timeout: Duration,
     /// PostgreSQL: timeout for a lock, also of a whole table. It should not exceed the deadlines of callers.
     pub lock_timeout: Duration,
@@ -27,7 +28,8 @@ pub struct StoreConfig {
     pub write_queue: usize,
     /// SQLite: largest size of the database file in bytes; 0 for no limit.
     pub max_bytes: u64,
-    /// Interval for polling the change feed. It is the largest delay of a change if a hint is lost.
+    /// Interval for polling the change feed. Consumers are normally notified of a commit at once.
+    /// If that notification is lost, they see the change after at most this time.
     pub feed_poll: Duration,
     /// Time for which the feed keeps its entries. A consumer that is offline for longer gets a notice that it missed some.
     pub feed_retention: Duration,

@@ -37,7 +37,8 @@ impl Cursors {
         URL_SAFE_NO_PAD.encode(bytes)
     }
 
-    /// Reads a cursor; `None` if it has another key or belongs to another query.
+    /// Reads a cursor. Returns `None` if it was not signed with this secret key, or was created for
+    /// another query.
     pub fn read<T: DeserializeOwned>(&self, fingerprint: &[u8; 16], text: &str) -> Option<T> {
         if text.len() > MAX_TEXT {
             return None;

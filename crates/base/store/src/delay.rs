@@ -7,7 +7,8 @@ use std::time::Duration;
 static IS_SET: AtomicBool = AtomicBool::new(false);
 static DELAY: Mutex<(&str, Duration)> = Mutex::new(("", Duration::ZERO));
 
-/// Delays one statement in this process until it is dropped. At most one may exist.
+/// While this guard exists, each execution of one named statement in this process is slowed down,
+/// for incident drills. Only one guard may exist at a time.
 #[derive(Debug)]
 pub struct StatementDelay(());
 

@@ -25,10 +25,12 @@ pub enum StoreError {
     /// The SQLite file at this absolute path has tables, but none of this application.
     #[error("{} belongs to another application: correct `database.url`", .0.display())]
     Foreign(PathBuf),
-    /// A restore to this database is running or was interrupted. The text is an alternative to its repetition.
+    /// A restore to this database is running or was interrupted. The text says what the operator
+    /// can do instead of repeating the restore.
     #[error("the restore to this database is incomplete: repeat `stanchion restore`, or {0}")]
     IncompleteRestore(String),
-    /// Timeout for a lock, a connection or a place in a queue. A retry can succeed.
+    /// The wait for a lock, for a connection or for room in an internal queue has timed out. A
+    /// retry can succeed.
     #[error("the database is busy: {0}")]
     Busy(&'static str),
     /// The database cannot be reached, or closed the connection before the commit. A retry can succeed.
@@ -49,8 +51,9 @@ pub enum StoreError {
     /// A row with the same key exists.
     #[error("a row with the same key exists: {0}")]
     Duplicate(String),
-    /// The connection or the disk failed during a commit. The transaction may be stored or not. To find out, look for its
-    /// effect under the same locks.
+    /// The connection or the disk failed during a commit. The transaction may or may not have been
+    /// committed. To find out, take the same locks again, which waits for a commit that is still in
+    /// progress, and then check whether its changes are there.
     #[error("the connection was lost during a commit; its outcome is unknown: {0}")]
     CommitUnknown(String),
     /// The schema is too old for this binary.

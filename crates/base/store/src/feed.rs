@@ -5,8 +5,9 @@
 //! On PostgreSQL the position of a consumer is a snapshot of the transactions that it has seen, not a row number. A slow
 //! transaction therefore delays only its own rows. On SQLite there is one writer, and the position is the number of the last row.
 //!
-//! A position is valid for one incarnation of the database. The incarnation changes after a restore, and after a failover that may have
-//! lost commits.
+//! A position is valid only within one *incarnation* of the database, which is a number that
+//! identifies an unbroken history of commits. The incarnation changes after a restore, and after a
+//! failover that may have lost commits.
 //!
 //! Consumers poll the table. A hint (`NOTIFY`, or a signal within the process) only starts the next poll earlier. A [`Follower`]
 //! runs that loop for a cache or an index.

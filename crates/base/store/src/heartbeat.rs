@@ -6,7 +6,8 @@ use crate::query::Query;
 use crate::{Store, StoreError};
 
 impl Store {
-    /// Announces for `lifetime` that a server offers `service`. The server repeats the call before that time has passed.
+    /// Announces that this server offers `service`. The announcement expires after `lifetime`, so
+    /// repeat the call before then.
     pub async fn send_heartbeat(
         &self,
         service: &str,

@@ -56,7 +56,8 @@ pub enum Claim {
 type StoredRow = (Vec<u8>, Option<i64>, Option<String>, Option<Vec<u8>>);
 
 impl IdempotencyKey {
-    /// Claims the key for the time `keep`. On PostgreSQL this waits for a concurrent transaction with the same key.
+    /// Claims the key for this request, and remembers it for the duration `keep`. On PostgreSQL
+    /// this waits for a concurrent transaction with the same key.
     ///
     /// # Errors
     /// [`StoreError::Busy`] if that transaction does not finish within the lock timeout, or another error of the database.
@@ -185,12 +186,13 @@ impl IdempotencyKey {
     }
 }
 
-/// Stores the responses to several requests for the time `keep`, without claiming their keys first. This suits a batch whose keys are
-/// nearly always new.
+/// Stores the responses to several requests without claiming their keys first, and remembers them
+/// for the duration `keep`. This suits a batch whose keys are nearly always new.
 ///
 /// # Errors
-/// [`StoreError::Duplicate`] if a key is known, or another error of the database. The transaction must then be rolled back. On
-/// PostgreSQL the statement travels with the commit, which then returns the error.
+/// [`StoreError::Duplicate`] if a key has been used before, or another error of the database. The
+/// transaction must then be rolled back. On PostgreSQL the statement is deferred, so the error
+/// comes from the transaction's next statement or its commit.
 pub async fn store_responses(
     tx: &mut Tx,
     responses: Vec<(IdempotencyKey, StoredResponse)>,
@@ -260,7 +262,9 @@ fn micros(duration: Duration) -> i64 {
 }
 
 impl Store {
-    /// Begins a periodic task that one server runs for all. Returns `false` if a server has begun it less than `interval` ago.
+    /// Decides which server runs a periodic task that only one of them should run. Returns `true`
+    /// if the caller should run it now, and `false` if any server has started it less than
+    /// `interval` ago.
     pub async fn begin_periodic_task(
         &self,
         name: &str,

@@ -49,7 +49,8 @@ pub const MIGRATIONS: Migrations = Migrations {
     ],
 };
 
-/// Schema of one crate. Each step only adds or only removes, because old servers run beside new ones.
+/// Schema of one crate. A step either adds to the schema or removes from it, never both, because
+/// servers of the previous release keep running during an upgrade.
 #[derive(Clone, Copy, Debug)]
 pub struct Migrations {
     /// Name of the crate. Its tables are in the schema `stanchion_<component>`, or have the prefix `stanchion_<component>_`.
@@ -134,8 +135,10 @@ impl Store {
 
     /// Applies all missing steps in order and returns their number.
     ///
-    /// Several processes can migrate at the same time. A step that cannot get its locks lets other work pass, and tries again for ten
-    /// minutes. Unknown steps of the next release are ignored, because each step is compatible with the release before it.
+    /// Several processes can migrate at the same time. A step that cannot get its locks quickly
+    /// backs off, so that other queries do not queue up behind it, and keeps retrying for ten
+    /// minutes. If the next release has already applied steps that this build does not know, they
+    /// are ignored, because each step is compatible with the release before it.
     ///
     /// # Errors
     /// [`StoreError::Incompatible`] before any step is applied, [`StoreError::MigrationBlocked`], or another error of the database.

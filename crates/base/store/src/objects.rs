@@ -6,15 +6,18 @@
 //! 1. [`Objects::hold`] adds a reference in the caller's transaction. The object is written **after** the commit. If the object
 //!    must be written before its owner exists, call [`Objects::stage`] first and [`Objects::adopt`] later. Without `adopt` the
 //!    object is collected.
-//! 2. [`Objects::release`] removes all references of an owner and marks the objects.
+//! 2. [`Objects::release`] removes all of an owner's references, and marks those objects as
+//!    candidates for deletion.
 //! 3. [`Objects::collect`] locks an object that has been marked for the grace period and checks its references again. If there are
 //!    none, it commits the start of the deletion, deletes the object, and removes the row.
 //!
-//! A new reference either comes before the lock and prevents the deletion, or fails because the deletion has begun. The caller
-//! then retries and writes the object again. No transaction waits for the object store. The grace period protects readers that
-//! know a key without a reference, and staged objects that are still being written.
+//! If a new reference races with a deletion, it either comes before the lock and prevents the
+//! deletion, or fails because the deletion has begun. In the second case, the caller retries and
+//! writes the object again. No transaction waits for the object store. The grace period protects
+//! readers that know a key without a reference, and staged objects that are still being written.
 //!
-//! One database owns the store. Copies of it, and other databases beside the same store, delete nothing: see [`Objects::claim`].
+//! Only the database that owns the object store deletes objects. A copy of that database, or
+//! another database that uses the same object store, deletes nothing. See [`Objects::claim`].
 
 mod error;
 mod inbox;
@@ -51,7 +54,7 @@ pub use key::{NotAKey, ObjectKey};
 pub use owner::IfAlive;
 pub use pause::Pause;
 
-/// The setting with the URL of the store, as errors name it.
+/// Name of the setting that holds the object store's URL, for error messages.
 pub const SETTING: &str = "`media.store`";
 /// Size of the parts of an upload. S3 does not accept smaller ones.
 const PART_BYTES: usize = 5 << 20;
@@ -126,7 +129,7 @@ impl fmt::Debug for Found {
     }
 }
 
-/// Result of a collection.
+/// Result of a garbage collection by [`Objects::collect`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Collected {
     /// Deleted objects.
@@ -183,7 +186,9 @@ impl Objects {
         self
     }
 
-    /// Adds references from `owner` to objects. Missing objects must be written after the commit, not before.
+    /// Adds references from `owner` to objects, which protects them from deletion. If an object
+    /// does not exist yet, write it after the commit. Before that, a concurrent garbage collection
+    /// could still delete it.
     pub async fn hold(tx: &mut Tx, owner: Uuid, keys: &[ObjectKey]) -> Result<(), StoreError> {
         references::hold(tx, owner, keys).await
     }
@@ -299,9 +304,10 @@ impl Objects {
     /// Deletes up to `limit` objects that have been marked for `grace` and have no references.
     ///
     /// # Errors
-    /// [`ObjectsError::NotOwner`], [`ObjectsError::Unavailable`] or [`ObjectsError::Store`]; objects before the failed one are deleted. The failed deletion is
-    /// retried after a minute and does not delay other objects. Until then the object cannot get a reference, unless the object
-    /// store has rejected the deletion.
+    /// [`ObjectsError::NotOwner`], [`ObjectsError::Unavailable`] or [`ObjectsError::Store`];
+    /// objects that were deleted before the failure stay deleted. The failed deletion is retried
+    /// after a minute and does not delay other objects. Until then the object cannot get a
+    /// reference, unless the object store has rejected the deletion.
     pub async fn collect(&self, grace: Duration, limit: u32) -> Result<Collected, ObjectsError> {
         let mut collected = Collected::default();
         let mut is_owner = false;

@@ -25,8 +25,10 @@
 //! }
 //! ```
 //!
-//! Code that writes in someone else's transaction [defers](InTransaction::defer) its statements, and they travel with that commit. If
-//! a write must change a certain number of rows, say so with [`PgQuery::expect_rows`].
+//! Code that writes in a transaction that its caller commits can [defer](InTransaction::defer) its
+//! statements. They are then sent with the next pipeline, usually the commit, and cost no round
+//! trip of their own. If a write must change a certain number of rows, say so with
+//! [`PgQuery::expect_rows`].
 
 mod connection;
 mod error;
@@ -115,7 +117,8 @@ impl Postgres {
         })
     }
 
-    /// Returns the same database for work with a connection and a write permit of its own.
+    /// Returns a handle to the same database that uses the connection and the
+    /// [write permit](Postgres::write_permit) reserved for `work`.
     pub fn reserved(&self, work: Reserved) -> Self {
         let mut reserved = self.clone();
         reserved.pool.reserved = Some(work);
@@ -161,8 +164,11 @@ impl Postgres {
         Ok(connection)
     }
 
-    /// Waits until another transaction may wait for row locks. Hold the permit until it has ended, and take no second one for it.
-    /// [`Postgres::timed_commit`] and [`Store::begin`](crate::Store::begin) take a permit themselves.
+    /// Waits for a permit to run a write transaction. There are fewer permits than connections, so
+    /// that writes that are stuck on row locks cannot take every connection away from reads. Take
+    /// one permit per transaction, and hold it until the transaction ends.
+    /// [`Postgres::timed_commit`] and [`Store::begin`](crate::Store::begin) take a permit
+    /// themselves.
     ///
     /// # Errors
     /// [`StoreError::Busy`] after `acquire_timeout`.
@@ -196,7 +202,8 @@ impl Postgres {
         Ok(transaction)
     }
 
-    /// Starts a transaction whose `BEGIN` travels with its first pipeline.
+    /// Starts a transaction without a round trip, by sending `BEGIN` together with its first
+    /// pipeline.
     ///
     /// That pipeline may read, lock and change local settings, but must not write: if someone canceled the `BEGIN`, the write would commit
     /// alone. If the transaction defers statements or commits before its first pipeline, `BEGIN` gets a round trip of its own.
@@ -207,7 +214,8 @@ impl Postgres {
     /// Runs one or more pipelines, and records their total duration under `name`.
     ///
     /// # Errors
-    /// Errors of `run`, or of a lost connection if the server does not respond within its own timeouts.
+    /// Errors of `run`. If the server does not respond even after its own timeouts should have
+    /// fired, the connection is reported as lost.
     pub fn timed<T, E: From<PgError>>(
         &self,
         name: &'static str,
@@ -216,8 +224,9 @@ impl Postgres {
         self.recorded(name, Box::pin(run), || PgError::timed_out().into())
     }
 
-    /// Like [`Postgres::timed`], for a statement that commits. It leaves some connections to reads, so `run` must not call
-    /// `timed_commit` or [`Store::begin`](crate::Store::begin).
+    /// Like [`Postgres::timed`], for a statement that commits. It holds a
+    /// [write permit](Postgres::write_permit), so `run` must not call `timed_commit` or
+    /// [`Store::begin`](crate::Store::begin), which would wait for a second one.
     ///
     /// # Errors
     /// Errors of `run`, [`StoreError::CommitUnknown`] if the server does not respond, or [`StoreError::Busy`] if too many writes

@@ -135,9 +135,10 @@ impl Query {
         }
     }
 
-    /// Runs a statement and commits it. Consumers of the change feed get no hint.
+    /// Runs a statement and commits it. It does not notify consumers of the change feed.
     ///
-    /// It takes no [write permit](crate::Postgres::write_permit), so that a lease or a mitigation gets through while other writes wait
+    /// It takes no [write permit](crate::Postgres::write_permit), so that urgent small writes, such
+    /// as renewing a lease or applying an incident mitigation, get through while other writes wait
     /// for locks.
     ///
     /// # Errors

@@ -1,5 +1,6 @@
-/// Work with a connection of its own, in addition to [`max_connections`](crate::StoreConfig::max_connections), so that no other work
-/// can keep it from the database.
+/// Kinds of work that each have a dedicated connection, so that they can reach the database even
+/// when the pool is exhausted. These connections are in addition to
+/// [`max_connections`](crate::StoreConfig::max_connections).
 ///
 /// On PostgreSQL the connection is opened at its first use, and further calls use the shared pool while it is busy. On SQLite it is a
 /// reader thread.

@@ -12,8 +12,9 @@ const MAX_KEYS: usize = 100;
 
 /// Lets concurrent lookups share a query.
 ///
-/// A caller shares only a query that starts after its call, so the result contains every write that was acknowledged before. If one
-/// unreadable row fails the query, each caller repeats its own part, and only the caller of that row gets the error.
+/// A caller shares only a query that starts after its call, so the result contains every write that
+/// was acknowledged before. If one unreadable row fails the shared query, each caller repeats the
+/// query with only its own keys, so only the caller that asked for that row gets the error.
 pub struct SharedReads<K, V, E> {
     name: &'static str,
     read: Read<K, V, E>,
@@ -28,8 +29,12 @@ where
     V: Send + 'static,
     E: From<StoreError> + 'static,
 {
-    /// Shares calls of `read`, which returns one value for each key, in the same order. `name` is the statement in the callers' traces.
-    /// `store_error` finds an error of the database in `E`, so that an outage is reported to all callers without a second attempt.
+    /// Wraps `read`, which must return one value for each key, in the same order. `name` labels the
+    /// query in the callers' traces.
+    ///
+    /// `store_error` extracts the database error from an `E`, if it has one. If that error is
+    /// [transient](StoreError::is_transient), as in an outage, all callers get it at once instead
+    /// of each repeating the query.
     pub fn new<F>(
         name: &'static str,
         read: impl Fn(Vec<K>) -> F + Send + Sync + 'static,

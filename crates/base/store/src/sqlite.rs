@@ -134,7 +134,7 @@ impl Sqlite {
         Ok(Self(Arc::new(inner), None))
     }
 
-    /// Returns the same file for work with a reader thread of its own.
+    /// Returns a handle to the same file that reads on the thread reserved for `work`.
     pub fn reserved(&self, work: Reserved) -> Self {
         Self(Arc::clone(&self.0), Some(work))
     }
@@ -232,8 +232,9 @@ impl Sqlite {
     /// Like [`Sqlite::write`], for one of a series of large writes. It has a transaction of its own: within a savepoint, each
     /// statement takes longer than the one before it, because SQLite goes through the list of all changed pages.
     ///
-    /// It first waits until the lock is free and then pauses, because other processes poll for the lock. They would never get it from
-    /// one series of writes, and rarely from two that pass it to each other. Run one at a time.
+    /// Before each write, it leaves the write lock free for a moment. Other processes poll for that
+    /// lock, and would never get it if the series took it again immediately. Run only one series at
+    /// a time, because two would fill each other's pauses.
     pub async fn write_many<T, E, F>(&self, name: &'static str, write: F) -> Result<T, E>
     where
         T: Send + 'static,
@@ -262,7 +263,9 @@ impl Sqlite {
             .await
     }
 
-    /// Runs a read or write, measures it, and checks that no other process changed the file during a read without locks.
+    /// Runs a read or write, and records its duration under `name`. If the file had to be opened
+    /// without locks, as on a read-only disk, it also checks that no other process has changed the
+    /// file.
     ///
     /// # Errors
     /// The error of the operation, or a [`StoreError`] if the file has changed.

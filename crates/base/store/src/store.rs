@@ -37,7 +37,7 @@ pub enum Backend {
 }
 
 impl Backend {
-    /// Returns the same database for work with a connection of its own.
+    /// Returns a handle to the same database that uses the connection reserved for `work`.
     pub fn reserved(&self, work: Reserved) -> Self {
         match self {
             Self::Sqlite(sqlite) => Self::Sqlite(sqlite.reserved(work)),
@@ -107,8 +107,11 @@ impl Store {
         Ok(())
     }
 
-    /// Incarnation of the database. It changes if versions may have decreased: with another database, after a lossy failover, and after
-    /// a restore. It is part of every `ETag`. Consumers of the change feed keep it up to date.
+    /// Returns the database's *incarnation*, a number that identifies an unbroken history of
+    /// commits. It changes whenever row versions may have gone backward: after a restore, after a
+    /// failover that may have lost commits, or if the database is replaced. Every `ETag` includes
+    /// it, so that a reused version number cannot match an old one. This process notices a change
+    /// when it reads the change feed.
     pub fn incarnation(&self) -> u64 {
         self.0.incarnation.load(Ordering::Relaxed)
     }
@@ -159,7 +162,8 @@ impl Store {
         Ok(Tx::new(kind, self.clone(), permit))
     }
 
-    /// Takes a [`Barrier`], before a call that may find its write already done.
+    /// Creates a [`Barrier`]. Do this before an operation that may turn out to be a retry of a
+    /// write that is already done.
     pub fn barrier(&self) -> Barrier {
         let barriers = self.0.barriers.as_ref();
         barriers.map(Barriers::take).unwrap_or_default()
@@ -181,7 +185,8 @@ impl Store {
         }
     }
 
-    /// Writes to the database without a change. Call it once at the start, because a server without the right to write must not start.
+    /// Checks that the database accepts writes, by making one that changes nothing. Call it once at
+    /// startup, so that a server that cannot write fails immediately.
     ///
     /// Do not call it for readiness: a full disk would remove all servers from the load balancer, although reads succeed.
     ///
@@ -247,8 +252,9 @@ impl Store {
         &self.0.clock
     }
 
-    /// Tells consumers that the feed may have new entries. Only a crate that appends in its own transaction needs this.
-    /// Do not call it without new entries, because a hint costs a commit on PostgreSQL.
+    /// Tells consumers that the feed may have new entries. [`Tx::commit`] does this itself, so you
+    /// need it only after appending entries in a transaction that sends no notification. Do not
+    /// call it without new entries, because a hint costs a commit on PostgreSQL.
     pub fn hint(&self) {
         self.0.hint.give(Audience::Feed);
     }

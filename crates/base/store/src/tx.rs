@@ -47,8 +47,10 @@ impl Tx {
         &mut self.kind
     }
 
-    /// Makes the transaction fail with [`StoreError::Busy`] after 100 ms at a locked row, because it writes for several callers, and the
-    /// others should not wait. That is far below `deadlock_timeout`, so it also gives way in a deadlock. SQLite has no row locks.
+    /// Makes the transaction fail with [`StoreError::Busy`] if it waits more than 100 ms for a
+    /// lock. Use it for a batch that writes for several callers, so that one locked row does not
+    /// hold up all of them. The limit is far below `deadlock_timeout`, so in a deadlock this
+    /// transaction is the one that fails. It has no effect on SQLite, which has no row locks.
     pub async fn shorten_lock_timeout(&mut self) -> Result<(), StoreError> {
         if let TxKind::Postgres(tx) = &mut self.kind {
             tx.defer(Self::short_lock_timeout().into()).await?;

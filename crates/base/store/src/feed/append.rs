@@ -47,7 +47,8 @@ pub fn append_sqlite(
     Ok(())
 }
 
-/// Returns the statement that appends changes, like [`append_sqlite`]. It belongs behind the writes of its pipeline.
+/// Returns the statement that appends changes, like [`append_sqlite`]. Add it to the pipeline after
+/// the statements that write the rows.
 pub fn append_postgres(changes: &[Change]) -> PgQuery {
     if let [change] = changes {
         return query(APPEND_ONE_POSTGRES)

@@ -10,7 +10,8 @@ use crate::{Backend, Cursors, Store, StoreError};
 const CURSOR_CONTEXT: &str = "stanchion 2026-12 change feed cursor check";
 const FINGERPRINT: [u8; 16] = [0; 16];
 
-/// Position of a client that reads the feed itself.
+/// Position in the change feed, for a client that pages through it with [`Store::changes`] and
+/// stores its own progress.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq, Serialize)]
 pub struct ClientPosition(pub(super) Position);
 
@@ -24,7 +25,9 @@ impl ClientPosition {
         self.0.incarnation
     }
 
-    /// Returns the transactions that were read. A page that is continued by another one does not change them.
+    /// Returns which transactions the client has read. On PostgreSQL, the value does not advance
+    /// while one snapshot's changes are being read in several pages, but only with the last of
+    /// them.
     pub fn transactions(&self) -> Transactions {
         self.0.transactions()
     }
@@ -48,7 +51,8 @@ impl Store {
         position_at(self, Start::Now).await.map(ClientPosition)
     }
 
-    /// Returns a position before all changes in the feed that were made at `time` or later. A few earlier ones can follow it too.
+    /// Returns a position from which a client reads every change in the feed that was made at
+    /// `time` or later. It may also get a few earlier changes.
     ///
     /// It reads the whole feed, because an index on the time would slow down every write for the sake of a rare call.
     pub async fn position_before(&self, time: Timestamp) -> Result<ClientPosition, StoreError> {
@@ -63,8 +67,10 @@ impl Store {
 
     /// Returns the position at which a client continues after [`Store::changes`] has reported missing changes at `lost`.
     ///
-    /// After a failover or a restore, it is before all unread changes that still exist. Some that were read can follow it too. A client
-    /// that has fallen behind the retention continues at the newest change, because at the oldest it would soon have its next gap.
+    /// After a failover or a restore, the client gets all unread changes that still exist, and may
+    /// get some again that it has already read. If its changes were pruned because it fell too far
+    /// behind, it skips to the newest change. Starting at the oldest one would soon cause another
+    /// gap, because those are pruned next.
     pub async fn position_after_gap(
         &self,
         lost: &ClientPosition,

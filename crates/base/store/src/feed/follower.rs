@@ -45,14 +45,16 @@ pub struct Page {
     pub has_gap: bool,
     /// Position after this page.
     pub position: ClientPosition,
-    /// With this page, the consumer has all changes that were committed before this monotonic time. `None` if more pages follow at once.
+    /// Once it has applied this page, the consumer has every change that was committed before this
+    /// time on the monotonic clock. `None` if another page follows immediately.
     pub fresh_as_of: Option<Duration>,
 }
 
 /// Reads the change feed for one [`Consumer`], and lets callers wait until it has caught up. Cheap to clone.
 ///
-/// By default it reads after a hint of a commit, with 10 ms between two reads unless a caller waits, and at least every
-/// [`feed_poll`](crate::StoreConfig::feed_poll).
+/// By default it reads whenever it is notified of a commit, and at least every
+/// [`feed_poll`](crate::StoreConfig::feed_poll). It pauses for 10 ms between two reads, unless a
+/// caller is waiting in [`Follower::catch_up`].
 #[derive(Clone, Debug, Default)]
 pub struct Follower {
     interval: Option<Duration>,
@@ -170,7 +172,8 @@ impl Follower {
         }
     }
 
-    /// Ends the waiting calls of [`Follower::catch_up`] with an error, because the consumer cannot begin to follow the feed.
+    /// Makes all waiting calls of [`Follower::catch_up`] fail. Call it if the consumer cannot start
+    /// following the feed, so that they do not wait for their timeouts.
     pub fn fail_waiting_calls(&self) {
         self.fail_calls_up_to(self.callers.last.load(Ordering::SeqCst));
     }

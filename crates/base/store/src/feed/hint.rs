@@ -126,7 +126,8 @@ impl Hint {
     }
 }
 
-/// Receives hints. They can be lost, and they can concern other topics.
+/// Receives hints, which are notifications that there may be new changes or jobs. A hint can get
+/// lost, so poll as well. It can also be about a topic that you do not follow.
 #[derive(Debug)]
 pub struct Listener(watch::Receiver<u64>);
 

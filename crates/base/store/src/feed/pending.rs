@@ -63,7 +63,8 @@ fn notes(keys: &[&str]) -> impl Iterator<Item = String> {
     keys.chunks(NOTE_KEYS).map(|chunk| json!(chunk).to_string())
 }
 
-/// The oldest notes, read without a lock.
+/// A batch of changed keys that have been noted, but have no entry in the feed yet. Reading it
+/// takes no lock, so several servers can get the same batch.
 #[derive(Debug)]
 pub struct Pending {
     /// The changed keys; fewer than 40,000.

@@ -83,8 +83,9 @@ impl State {
 }
 
 impl Postgres {
-    /// Reads the change feed like a consumer, but writes nothing. Returns whether positions survive a restart of the server. They do
-    /// not if the server rejects the administrative functions that reveal its timeline, or if it is a standby.
+    /// Checks that the change feed can be read, without writing anything. Returns whether consumers
+    /// can keep their positions when PostgreSQL restarts. They cannot if the server is a standby,
+    /// or if it does not let this role call the administrative functions that report its timeline.
     ///
     /// # Errors
     /// Errors of the database, such as a missing privilege.

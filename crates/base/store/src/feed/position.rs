@@ -7,7 +7,8 @@ pub enum Start {
     Now,
     /// The oldest entry in the feed.
     Oldest,
-    /// PostgreSQL: about this number of entries, those of the newest transactions. SQLite: like `Now`.
+    /// On PostgreSQL, start about this many entries before the end of the feed. On SQLite, this is
+    /// the same as `Now`.
     Newest(usize),
 }
 
@@ -20,7 +21,8 @@ pub(crate) struct Position {
     pub(crate) reading: Option<Reading>,
 }
 
-/// Transactions that a consumer has read. On SQLite, each entry has a transaction of its own, with the number of the entry.
+/// Transactions that a consumer has read. On SQLite, each entry counts as a separate transaction,
+/// whose number is the entry's `seq`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Transactions {
     /// Incarnation of the database. Numbers of different incarnations cannot be compared.

@@ -34,8 +34,9 @@ pub struct Polled {
     /// Whether changes may be missing, because entries were pruned unread, or the database was restored or failed over. The
     /// consumer must rebuild its state, and continues with the next change.
     pub lagged: bool,
-    /// Whether the next poll continues this one, usually because the page is full. Otherwise all changes that were committed before the
-    /// first of these polls are delivered.
+    /// Whether more entries may be waiting, usually because the page is full, so that the consumer
+    /// should poll again at once. When a series of such polls ends with `false`, all changes that
+    /// were committed before its first poll have been delivered.
     pub continues: bool,
 }
 
@@ -91,15 +92,19 @@ impl Tail {
         self
     }
 
-    /// Marks a consumer whose work on a page is slow, such as a search index. Its large pages stay off the connection that is reserved
-    /// for revocations and caches. It reports its lag itself, because the age of an entry does not include that work.
+    /// Marks a consumer whose work on a page is slow, such as a search index. It reads through the
+    /// shared pool, so that its large pages do not hold up caches and API key revocations on the
+    /// feed's reserved connection. Such a consumer must report its own lag metric, because the age
+    /// of an entry when it is read leaves out the time to process it.
     #[must_use]
     pub fn in_background(mut self) -> Self {
         self.is_in_background = true;
         self
     }
 
-    /// Transactions that this consumer has read. A poll that [continues](Polled::continues) does not change them.
+    /// Returns which transactions this consumer has read. On PostgreSQL, the value advances only
+    /// with the last page of a snapshot, so it can stay the same after a poll that
+    /// [continues](Polled::continues).
     pub fn transactions(&self) -> Transactions {
         self.position.transactions()
     }

@@ -24,7 +24,8 @@ pub(super) struct Applied {
     pub(super) min_release: Release,
 }
 
-/// The reason why this build cannot use a database or a backup. Its text continues "the database" or "the backup".
+/// The reason why this build cannot use a database or a backup. Its message is the rest of a
+/// sentence, so put "the database" or "the backup" in front of it.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Incompatible {

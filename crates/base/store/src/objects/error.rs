@@ -15,8 +15,8 @@ pub enum ObjectsError {
     /// The object does not exist.
     #[error("object not found")]
     NotFound,
-    /// The bucket, container or directory does not exist. This is an outage, which says nothing about an object. The text names the
-    /// setting.
+    /// The bucket, container or directory does not exist. Treat this as an outage, and not as proof
+    /// that the object is gone. The text names the setting to check.
     #[error("{0}")]
     NoStore(String),
     /// The object has no byte in the requested range.

@@ -112,8 +112,9 @@ impl Objects {
         Ok(())
     }
 
-    /// Checks that the store contains one of the newest objects of this database, if there are any. Objects that were lost before
-    /// [`Objects::take_ownership`] are ignored.
+    /// Checks that the store contains one of the newest objects of this database, if there are any.
+    /// This detects a server that is configured with the wrong store. Objects that were already
+    /// missing when [`Objects::take_ownership`] was called are ignored.
     ///
     /// # Errors
     /// [`ObjectsError::OtherStore`], or errors of the object store and the database.

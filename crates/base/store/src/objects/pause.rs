@@ -19,7 +19,8 @@ pub struct Pause {
 }
 
 impl Pause {
-    /// Begins a pause. Objects that have references after this call are kept until its end.
+    /// Begins a pause. Any object that is still referenced after this call is kept until the pause
+    /// ends.
     pub async fn begin(store: &Store) -> Result<Self, StoreError> {
         let ids = Ids::new(store.clock().clone(), store.entropy().clone());
         let pause = Self {
@@ -32,7 +33,8 @@ impl Pause {
         Ok(pause)
     }
 
-    /// Extends the pause periodically. Returns if it has ended, because the database was unavailable for too long.
+    /// Keeps extending the pause. It returns only if the pause has expired anyway, because the
+    /// database was unavailable for too long.
     pub async fn keep(&self) {
         loop {
             tokio::time::sleep(EXTEND_INTERVAL).await;
@@ -53,7 +55,7 @@ impl Pause {
         Ok(!extended.await?.is_empty())
     }
 
-    /// Ends the pause, and deletes those of killed processes.
+    /// Ends the pause, and removes expired pauses that killed processes have left behind.
     pub async fn end(self) -> Result<(), StoreError> {
         let sql = "DELETE FROM stanchion_store.collection_pauses WHERE id = $1 OR ends_at <= now()";
         let end = Query::new("collection_pause", sql).bind(self.id);

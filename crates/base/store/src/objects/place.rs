@@ -77,12 +77,13 @@ fn cloud(url: &str, settings: &[Setting]) -> Result<(String, Place), ObjectsErro
     Ok((format!("{kind} {bucket}"), (store, prefix)))
 }
 
-/// Place of an object in an object store.
+/// Returns the object store and the full path of the object `key`, including the prefix.
 pub fn at((store, prefix): &Place, key: &str) -> Place {
     (Arc::clone(store), join(prefix, key))
 }
 
-/// Checks that an object store exists and can be read. If so, the error of an earlier request concerns one object only.
+/// Checks that an object store exists and can be read. Call it after a failed request to tell a
+/// problem with one object from an outage of the whole store.
 ///
 /// # Errors
 /// [`ObjectsError::NoStore`], or [`ObjectsError::Unavailable`], also if the store rejects the credentials.
@@ -98,7 +99,7 @@ pub(super) fn join(prefix: &Path, key: &str) -> Path {
     key.split('/').fold(prefix.clone(), Path::join)
 }
 
-/// Place of a local file.
+/// Opens a local file's directory as an object store, and returns it with the file's path in it.
 ///
 /// # Errors
 /// [`ObjectsError::Config`] if the path has no file name, or if its directory cannot be created.

@@ -12,9 +12,11 @@ use super::request::{Kind, Request, Response};
 use super::{Executor, PgError, Pipeline, Pool, Responses};
 use crate::{delay, observe};
 
-/// A connection without a transaction. A pipeline on it either only reads, or has a single statement.
+/// A connection without a transaction. Each statement commits on its own, so a pipeline on it must
+/// either only read, or consist of a single statement.
 ///
-/// Behind a pooler each pipeline gets a transaction, which keeps its statements on one server connection and carries our timeouts.
+/// Behind a pooler such as PgBouncer, each pipeline is wrapped in a transaction. That keeps its
+/// statements on one server connection, and lets us set our timeouts for them.
 pub struct Connection {
     pub(super) wire: Lease,
     pub(super) pool: Pool,

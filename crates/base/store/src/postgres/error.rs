@@ -142,7 +142,9 @@ impl From<PgError> for StoreError {
 }
 
 impl StoreError {
-    /// Like `From`, for a commit or a statement with its own transaction. If the connection is lost, the outcome is unknown.
+    /// Converts the error of a commit, or of a statement that commits on its own. Unlike `From`, it
+    /// reports a lost connection as [`StoreError::CommitUnknown`], because the commit may have
+    /// succeeded.
     pub fn of_commit(failure: PgError) -> Self {
         match (failure.cause, Self::from(failure)) {
             (Cause::Lost, Self::Unavailable(reason)) => Self::CommitUnknown(reason),

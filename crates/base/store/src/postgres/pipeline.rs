@@ -10,13 +10,15 @@ use crate::StoreError;
 
 /// Statements that are sent together, and cost one round trip.
 ///
-/// The server runs them in order, each with a snapshot of its own. So a statement behind a lock sees what was committed during the wait.
-/// The first error fails the pipeline. Several statements that write need a transaction, because each would otherwise commit alone.
+/// The server runs them in order, each with a snapshot of its own. So if one statement waits for a
+/// lock, the next one sees what was committed during that wait. The first error fails the pipeline.
+/// Several statements that write need a transaction, because each would otherwise commit alone.
 #[derive(Debug, Default)]
 #[must_use = "a pipeline does nothing unless it is sent"]
 pub struct Pipeline(pub(super) Vec<Arc<Request>>);
 
-/// The place of a statement's rows among the [`Responses`] to its pipeline.
+/// A handle for one statement in a pipeline. Use it to take that statement's rows from the
+/// [`Responses`].
 #[derive(Debug)]
 pub struct Slot<T = PgRow> {
     index: usize,

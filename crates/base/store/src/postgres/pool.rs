@@ -84,8 +84,9 @@ impl Pool {
 
     /// Returns the pool for a single statement that writes. Convert its error with [`StoreError::of_commit`].
     ///
-    /// Behind a pooler, the statement is sent only when the pooler has a server for it, which costs a round trip. During an outage it
-    /// would otherwise stay in the pooler's queue, and could run long after its caller has given up.
+    /// Behind a pooler, this first waits until the pooler has assigned a server connection, which
+    /// costs a round trip, and only then sends the statement. During an outage it would otherwise
+    /// stay in the pooler's queue, and could run long after its caller has given up.
     pub fn for_writes(&self) -> Self {
         Self {
             is_for_writes: true,
@@ -93,12 +94,13 @@ impl Pool {
         }
     }
 
-    /// Number of open connections. Reserved ones count only for their own work.
+    /// Number of open connections. For a handle with a [reserved](crate::Reserved) connection, only
+    /// that connection is counted, and otherwise only the shared ones.
     pub fn size(&self) -> u32 {
         self.own().status().size as u32
     }
 
-    /// Number of those that are free.
+    /// Number of open connections that are not in use, counted like [`Pool::size`].
     pub fn num_idle(&self) -> usize {
         self.own().status().available
     }

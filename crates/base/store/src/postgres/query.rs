@@ -35,7 +35,8 @@ pub fn query_as<T: FromRow>(sql: impl Into<Cow<'static, str>>) -> PgQuery<T> {
     query(sql).map(T::from_row)
 }
 
-/// Takes any number of statements, which have no parameters and return no rows. They must neither begin nor end a transaction.
+/// Creates a script of one or more statements, which have no parameters and return no rows. They
+/// must neither begin nor end a transaction.
 pub fn script(sql: impl Into<Cow<'static, str>>) -> PgQuery {
     let mut script = query(sql);
     script.request.kind = Kind::Script;
@@ -59,21 +60,24 @@ impl<T> PgQuery<T> {
         self
     }
 
-    /// Records the statement's duration under `name`, for metrics, traces and incident reports. In a pipeline, that is the time from the
-    /// previous response to its own, so the first name also gets the network's delay.
+    /// Records the statement's duration under `name`, for metrics, traces and incident reports. In
+    /// a pipeline, that is the time from the previous response to its own, so the first statement's
+    /// duration includes the network latency.
     pub fn named(mut self, name: &'static str) -> Self {
         self.request.name = Some(name);
         self
     }
 
-    /// Parses the statement for each call, because it is rare or its columns vary.
+    /// Does not keep the statement prepared, so the server parses it on each call. Use it for a
+    /// statement that is rare, or whose columns vary.
     pub fn unprepared(mut self) -> Self {
         self.request.kind = Kind::Unprepared;
         self
     }
 
-    /// Makes an `INSERT`, `UPDATE` or `DELETE` fail with `error` unless it changes exactly this many rows. A statement that starts with
-    /// `SELECT` must find as many, and returns none of them.
+    /// Makes an `INSERT`, `UPDATE` or `DELETE` fail with `error` unless it changes exactly this
+    /// many rows. For a statement that starts with `SELECT`, it checks the number of rows found
+    /// instead, and the rows are not returned.
     ///
     /// The server does the check, because the `COMMIT` of the same pipeline has run by the time that we see a count. The statement must
     /// have no `RETURNING`, and all its values must be bound before this call.
@@ -85,8 +89,11 @@ impl<T> PgQuery<T> {
         query
     }
 
-    /// Bounds the memory of a result. Once its rows exceed `max_bytes`, all further groups of rows are discarded as they arrive.
-    /// [`Responses::rows_affected`] still counts them. A transaction of sqlx keeps all rows.
+    /// Limits the memory that a result takes. Consecutive rows form groups, such as the rows of one
+    /// product, and `starts_group` recognizes a group's first row. Once the rows exceed
+    /// `max_bytes`, the current group is completed, and later rows are discarded as they arrive.
+    /// [`Responses::rows_affected`] still counts them. In a `sqlx` transaction, this limit has no
+    /// effect.
     pub fn truncate(mut self, max_bytes: usize, starts_group: fn(&PgRow) -> bool) -> Self {
         self.request.size_limit = Some(SizeLimit {
             max_bytes,
@@ -95,7 +102,8 @@ impl<T> PgQuery<T> {
         self
     }
 
-    /// Replaces the statement's errors, for example a duplicate key with a conflict. This also applies if it fails in a later pipeline.
+    /// Replaces the statement's errors, for example a duplicate key with a conflict. This also
+    /// applies if the statement is deferred, and its error is reported by a later pipeline.
     pub fn map_err(mut self, map: fn(StoreError) -> StoreError) -> Self {
         self.request.map_error = map;
         self

@@ -17,7 +17,8 @@ pub trait InTransaction: Executor {
     /// errors are then reported for that pipeline. A transaction of sqlx runs them at once.
     fn defer(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<(), PgError>>;
 
-    /// Begins a part that can be rolled back alone. In a [`PgTransaction`] that has begun, this costs no round trip.
+    /// Creates a savepoint, so that the following statements can be rolled back without the rest of
+    /// the transaction. In a [`PgTransaction`] that has begun, this costs no round trip.
     fn savepoint(&mut self) -> BoxFuture<'_, Result<Box<dyn Savepoint + '_>, PgError>>;
 }
 
@@ -37,7 +38,7 @@ pub trait Savepoint: Send {
         Self: 'a;
 }
 
-/// A transaction on PostgreSQL. It is rolled back if it is dropped, for which the caller does not wait.
+/// A transaction on PostgreSQL. Dropping it rolls it back in the background.
 #[derive(Debug)]
 pub struct PgTransaction {
     connection: Connection,
@@ -58,8 +59,10 @@ impl PgTransaction {
         }
     }
 
-    /// Prepares the transaction for work on whole tables, such as a backup: allows sequential scans, and lifts the time limits of its
-    /// statements and of the transaction itself. Waits for locks stay bounded. This costs a round trip, and takes the snapshot.
+    /// Prepares the transaction for work on whole tables, such as a backup: allows sequential
+    /// scans, and lifts the time limits of its statements and of the transaction itself. Waits for
+    /// locks stay bounded. This costs a round trip. It runs a query, so a `REPEATABLE READ`
+    /// transaction takes its snapshot now if it has none yet.
     pub async fn allow_long_work(&mut self) -> Result<(), PgError> {
         self.connection.timeout = Duration::MAX;
         script(LONG_WORK).execute(self).await.map(drop)
