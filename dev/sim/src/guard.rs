@@ -60,7 +60,7 @@ pub struct Figures {
     pub goodput: f64,
     /// 95th percentile of the latency, as a multiple of the value without load.
     pub p95: f64,
-    /// Ratio of the 85th to the 15th percentile of the limit. One is subtracted from the previous, because the limit is rounded.
+    /// Ratio of the 85th to the 15th percentile of the limit. One is subtracted from the 85th, because the limit is rounded.
     pub swing: f64,
 }
 

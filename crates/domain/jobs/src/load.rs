@@ -117,7 +117,7 @@ impl LoadMonitor {
     }
 }
 
-/// Calculates arrivals as the increase of current jobs plus the jobs that ended.
+/// Calculates arrivals as the increase in due and running jobs, plus the jobs that ended.
 fn tally(
     previous: Option<&Previous>,
     figures: &[QueueDepth],
