@@ -316,7 +316,7 @@ impl JobStore for SqliteJobs {
     async fn cancel(&self, id: JobId) -> Result<Cancelled, StoreError> {
         let cancel = move |connection: &Connection, now| settle::cancel(connection, now, id);
         let cancelled = self.write("jobs_cancel", cancel).await?;
-        // The job may have had a place.
+        // The job may have had a slot.
         self.hint_all_if(cancelled == Cancelled::Now);
         Ok(cancelled)
     }

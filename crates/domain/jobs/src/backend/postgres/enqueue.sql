@@ -1,5 +1,5 @@
 -- A job whose time is in the past is due now, because claims only read newer positions.
--- A job with a concurrency key starts without a place.
+-- A job with a concurrency key starts without a slot.
 INSERT INTO stanchion_jobs.jobs (
     id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, traceparent, unique_key, unique_scope, published_at, producer, created_at, run_at,

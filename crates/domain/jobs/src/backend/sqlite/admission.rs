@@ -1,4 +1,4 @@
-//! Gives the free places of a concurrency key to the jobs that are next in line.
+//! Gives the free slots of a concurrency key to the first jobs on its wait list.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +9,9 @@ use stanchion_store::{Statement, StoreError};
 use crate::backend::never::with_never;
 use crate::model::JobId;
 
-pub(super) static PLACES: Statement = with_never("jobs_places", include_str!("places.sql"));
-pub(super) static LINE: Statement = with_never("jobs_line", include_str!("line.sql"));
+pub(super) static SLOTS: Statement = with_never("jobs_slots", include_str!("slots.sql"));
+pub(super) static WAIT_LIST: Statement =
+    with_never("jobs_wait_list", include_str!("wait_list.sql"));
 pub(super) const ADMIT: &str =
     "UPDATE stanchion_jobs_jobs SET run_at_us = ?2, concurrency_since_us = ?2 WHERE id = ?1";
 pub(super) const KEY: &str = "SELECT queue, concurrency_key FROM stanchion_jobs_jobs WHERE id = ?1 AND concurrency_key IS NOT NULL";
@@ -24,15 +25,15 @@ pub(super) const DUE_REQUESTS: &str = "SELECT queue, key FROM stanchion_jobs_adm
 /// A queue and a concurrency key.
 pub(super) type Key = (String, String);
 
-/// The jobs at the front of a line for which there are places.
+/// The jobs at the front of a wait list for which there are slots.
 #[derive(Default)]
 struct Front {
     due: Vec<[u8; 16]>,
-    /// Time at which the next one is due, if a place is left for it.
+    /// Time at which the next one is due, if a slot is left for it.
     next_due_at_us: Option<i64>,
 }
 
-/// Admits as many jobs of a key as it has free places, and returns whether there were any. If a place is left for a delayed job, the sweep
+/// Admits as many jobs of a key as it has free slots, and returns whether there were any. If a slot is left for a delayed job, the sweep
 /// is asked to come back then.
 pub(super) fn admit(
     connection: &Connection,
@@ -60,16 +61,16 @@ fn front(
     queue: &str,
     key: &str,
 ) -> Result<Front, StoreError> {
-    let mut places = connection.prepare_cached(PLACES.sqlite(&[]).sql)?;
-    let limits = places.query_map((queue, key), |row| row.get(0))?;
+    let mut slots = connection.prepare_cached(SLOTS.sqlite(&[]).sql)?;
+    let limits = slots.query_map((queue, key), |row| row.get(0))?;
     let mut limits: Vec<u16> = limits.collect::<Result<_, _>>()?;
     let mut front = Front::default();
-    let mut line = connection.prepare_cached(LINE.sqlite(&[]).sql)?;
-    let mut line = line.query((queue, key, now.as_micros()))?;
+    let mut wait_list = connection.prepare_cached(WAIT_LIST.sqlite(&[]).sql)?;
+    let mut wait_list = wait_list.query((queue, key, now.as_micros()))?;
     while limits
         .first()
         .is_none_or(|max| limits.len() < usize::from(*max))
-        && let Some(job) = line.next()?
+        && let Some(job) = wait_list.next()?
     {
         let (id, max, due_at_us, is_due): (_, _, _, bool) = job.try_into()?;
         if !is_due {

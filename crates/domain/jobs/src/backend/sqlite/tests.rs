@@ -39,8 +39,8 @@ INSERT INTO stanchion_jobs_uniques SELECT randomblob(32), randomblob(16) FROM nu
 /// Statements that must use an index, with and without statistics.
 fn statements() -> Vec<&'static str> {
     let mut statements = vec![
-        admission::PLACES.sqlite(&[]).sql,
-        admission::LINE.sqlite(&[]).sql,
+        admission::SLOTS.sqlite(&[]).sql,
+        admission::WAIT_LIST.sqlite(&[]).sql,
         admission::ADMIT,
         admission::KEY,
         admission::DELETE_REQUESTS,
