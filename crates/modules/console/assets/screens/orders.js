@@ -83,7 +83,7 @@ function listPage(view, tab, locations) {
     return {
       icon: /** @type {const} */ ("search"),
       title: "No order matches",
-      text: "A part of a number finds only open and recent orders. For an older one, enter its whole number, or a SKU or barcode.",
+      text: "A part of a number finds only open and recent orders. For an older one, enter its full order number, or a SKU or barcode.",
       action:
         tab !== "all" &&
         linkButton(

@@ -55,7 +55,7 @@ export async function render(view) {
   /** @param {string} name @param {string} label @param {Values} choices */
   const choice = (name, label, choices) =>
     select(name, choices, view.query.get(name), { "aria-label": label });
-  const recount = () => translated.refresh();
+  const recount = () => translated.recount();
   const locale = filter(
     choice("locale", "Language", languageChoices()),
     recount,
@@ -79,7 +79,7 @@ export async function render(view) {
     type: type.value,
     q: search.value.trim(),
   });
-  const sheet = worksheet(view, query, recount);
+  const sheet = worksheet(view, query, (texts) => translated.add(texts));
   /** @type {ReturnType<typeof progress>} */
   const translated = progress(view, () => ({
     locale: locale.value,
@@ -119,7 +119,7 @@ export async function render(view) {
       state,
       type,
     ),
-    translated,
+    translated.element,
     sheet,
   );
 }

@@ -6,8 +6,10 @@ import { region } from "../../lib/ui.js";
 
 /** @param {View} view @param {() => Query} filters */
 export function progress(view, filters) {
+  /** @type {{ done: number, total: number } | undefined} */
+  let sums;
   const element = region(view, {
-    load: (signal) => count(filters(), signal),
+    load: async (signal) => (sums ??= await count(filters(), signal)),
     render: ({ done, total }) =>
       total > 0 && [
         h(
@@ -19,7 +21,18 @@ export function progress(view, filters) {
       ],
   });
   element.classList.add("translated");
-  return element;
+  return {
+    element,
+    recount() {
+      sums = undefined;
+      element.refresh();
+    },
+    /** Adds newly translated texts, without counting the whole catalog again. @param {number} texts */
+    add(texts) {
+      if (sums) sums.done = Math.min(sums.done + texts, sums.total);
+      element.refresh();
+    },
+  };
 }
 
 /** @param {Query} filters @param {AbortSignal} signal */

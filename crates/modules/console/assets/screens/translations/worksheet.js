@@ -25,8 +25,8 @@ const PAGE_SIZE = 25;
 const TYPES = ["product", "category", "label"];
 const MODIFIER = navigator.userAgent.includes("Mac") ? "Cmd" : "Ctrl";
 
-/** @param {View} view @param {() => Query} filters @param {() => unknown} onSaved */
-export function worksheet(view, filters, onSaved) {
+/** @param {View} view @param {() => Query} filters @param {(texts: number) => void} onTranslated */
+export function worksheet(view, filters, onTranslated) {
   /** @type {Row[]} */
   let rows = [];
   /** Ends with a page, so that its editors do not stay in memory. */
@@ -56,14 +56,13 @@ export function worksheet(view, filters, onSaved) {
       lifetime = new AbortController();
       const signal = AbortSignal.any([view.signal, lifetime.signal]);
       rows = items.map((item, index) => toRow(item, `text-${index}`, signal));
-      shown = pageForm(rows, resume);
+      shown = pageForm(rows, resume, onTranslated);
       return shown;
     },
   });
 
   /** Loads the page again, and continues after the rows that the translator has finished or skipped. @param {Row[]} passed */
   async function resume(passed) {
-    onSaved();
     await sheet.refresh();
     const keys = new Set(passed.map(({ key }) => key));
     const next = rows.find(({ key }) => !keys.has(key));
@@ -132,8 +131,9 @@ function focusRow({ element, focused }) {
   element.scrollIntoView({ block: "nearest" });
 }
 
-/** @param {Row[]} rows @param {(passed: Row[]) => Promise<void>} resume */
-function pageForm(rows, resume) {
+/** @param {Row[]} rows @param {(passed: Row[]) => Promise<void>} resume
+ * @param {(texts: number) => void} onTranslated */
+function pageForm(rows, resume, onTranslated) {
   /** @type {Map<string, HTMLElement>} */
   const cards = new Map();
   for (const { item, element } of rows) {
@@ -150,7 +150,7 @@ function pageForm(rows, resume) {
     );
     if (changed.length === 0) return toast("Nothing has changed", "warn");
     content.inert = true;
-    await save(changed).finally(() => (content.inert = false));
+    await save(changed, onTranslated).finally(() => (content.inert = false));
     const last = rows.findLastIndex((row) => changed.includes(row));
     await resume(rows.slice(0, last + 1));
   }
@@ -202,8 +202,9 @@ function heading({ type, id, locale, title }) {
   );
 }
 
-/** If the server rejects some rows, they keep their text and the saved ones leave the page. @param {Row[]} rows */
-async function save(rows) {
+/** If the server rejects some rows, they keep their text and the saved ones leave the page. @param {Row[]} rows
+ * @param {(texts: number) => void} onTranslated */
+async function save(rows, onTranslated) {
   const items = rows.map(({ item, name, edited }) => {
     // Sending the current text again confirms it.
     const translation = edited() ?? item.current;
@@ -234,6 +235,7 @@ async function save(rows) {
     }
   }
   const accepted = rows.filter((row) => !failures.has(row));
+  onTranslated(accepted.filter(({ item }) => item.state !== "current").length);
   if (accepted.length > 0)
     toast(`${plural(accepted.length, "translation")} saved`);
   if (failures.size === 0) return;
