@@ -93,8 +93,9 @@ impl Backend {
         let mut refund = Units::new();
         for totals in order["totals"].as_array().unwrap() {
             let sku = totals["sku"].as_str().unwrap();
-            let due = totals["canceled"].as_i64().unwrap() + totals["returned"].as_i64().unwrap();
-            let due = due.min(paid.get(sku).copied().unwrap_or(0));
+            let total = |name: &str| totals[name].as_i64().unwrap();
+            let kept = total("ordered") - total("canceled") - total("returned");
+            let due = paid.get(sku).copied().unwrap_or(0) - kept;
             let recorded = self.recorded.entry(sku.to_owned()).or_default();
             if due > *recorded {
                 refund.insert(sku.to_owned(), due - *recorded);
