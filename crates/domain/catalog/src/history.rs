@@ -44,7 +44,6 @@ pub use self::reads::{ActionFilter, ActionProgress, ActionView, HistoryEntry};
 pub use self::runs::{MAX_SELECTED, Run, Selection, Task};
 pub use self::stock::{LedgerPosition, StockChange, StockUndo};
 pub use self::undone::Undone;
-use crate::query::fingerprint;
 use crate::row::read_id;
 use crate::sql::statement;
 use crate::{Catalog, CatalogError};
@@ -56,12 +55,12 @@ const CHANGE_RETENTION: Duration = RETENTION.saturating_add(Duration::from_hours
 
 /// Time for which further requests can join an edit.
 const EDIT_WINDOW: Duration = Duration::from_hours(1);
-/// The random bits at the end of a UUIDv7.
-const RANDOM_BITS: u128 = (1 << 62) - 1;
 
-pub(crate) static RECENT: Statement = statement(
+pub(crate) static EDIT_BY_KEY: Statement = statement(
     "history_recent",
-    "SELECT id FROM stanchion_catalog.actions WHERE author_id = $1 AND author_id <> '' AND id >= $2 ORDER BY id DESC LIMIT 100",
+    "SELECT id FROM stanchion_catalog.actions
+    WHERE action_key = $1 AND author_id = $2 AND created_at > now() - $3
+    ORDER BY created_at DESC LIMIT 1",
 );
 pub(crate) static PRUNE: Statement = statement("history_prune", include_str!("history/prune.sql"));
 
@@ -74,6 +73,8 @@ pub struct Action {
     pub kind: ActionKind,
     /// Its author.
     pub author: Author,
+    /// The key with which the author's later requests can [join it](Catalog::edit_by).
+    pub key: Option<String>,
 }
 
 /// The kinds of actions.
@@ -114,23 +115,24 @@ impl Catalog {
         }
     }
 
-    /// Returns the edit that an author has recently begun with this key, or a new one. Without a key, it is always new.
-    ///
-    /// The id ends with a hash of the key, so the key needs no column, and an edit that changes nothing leaves no trace.
-    pub async fn edit_by(&self, author: Author, key: Option<&str>) -> Result<Action, StoreError> {
-        let mut id = self.ids.next();
-        if let Some(key) = key {
-            let hash = u128::from_be_bytes(fingerprint(&(&author.id, key))) & RANDOM_BITS;
-            let since = first_id_at(self.store.clock().now().saturating_sub(EDIT_WINDOW));
-            let query = RECENT.query().bind(author.id.clone()).bind(since);
-            let recent = query.read(&self.store, read_id).await?;
-            id = recent
-                .into_iter()
-                .find(|id| id.as_u128() & RANDOM_BITS == hash)
-                .unwrap_or(Uuid::from_u128((id.as_u128() & !RANDOM_BITS) | hash));
+    /// Returns the edit that an author has begun with this key in the last hour, or a new one.
+    /// Without a key, the edit is always new.
+    pub async fn edit_by(&self, author: Author, key: Option<String>) -> Result<Action, StoreError> {
+        let mut begun = None;
+        if let Some(key) = &key {
+            let query = EDIT_BY_KEY
+                .query()
+                .bind(key.clone())
+                .bind(author.id.clone())
+                .bind_duration(EDIT_WINDOW);
+            begun = query.read(&self.store, read_id).await?.pop();
         }
-        let kind = ActionKind::Edit;
-        Ok(Action { id, kind, author })
+        Ok(Action {
+            id: begun.unwrap_or_else(|| self.ids.next()),
+            kind: ActionKind::Edit,
+            author,
+            key,
+        })
     }
 
     /// Whether this handle records its writes.

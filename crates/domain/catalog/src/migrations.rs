@@ -79,6 +79,16 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "saved_quantities",
             sql: include_str!("../migrations/sqlite/0015_saved_quantities.sql"),
         },
+        Migration {
+            version: 16,
+            name: "action_keys",
+            sql: include_str!("../migrations/sqlite/0016_action_keys.sql"),
+        },
+        Migration {
+            version: 17,
+            name: "actions_by_key",
+            sql: include_str!("../migrations/sqlite/0017_actions_by_key.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -155,6 +165,16 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 15,
             name: "saved_quantities",
             sql: include_str!("../migrations/postgres/0015_saved_quantities.sql"),
+        },
+        Migration {
+            version: 16,
+            name: "action_keys",
+            sql: include_str!("../migrations/postgres/0016_action_keys.sql"),
+        },
+        Migration {
+            version: 17,
+            name: "actions_by_key",
+            sql: include_str!("../migrations/postgres/0017_actions_by_key.sql"),
         },
     ],
 };

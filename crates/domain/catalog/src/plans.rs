@@ -150,7 +150,7 @@ fn lookups() -> Vec<Case> {
             vec!["stock"],
             "action_id",
         ),
-        (&history::RECENT, vec![], "actions"),
+        (&history::EDIT_BY_KEY, vec![], "actions_by_key"),
         (&history::images::FIND, vec![], "image_id"),
         (&history::images::MARK_RESTORED, vec![], "image_id"),
         (&history::images::EXPIRED, vec![], "deleted_images"),

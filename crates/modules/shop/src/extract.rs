@@ -66,7 +66,7 @@ pub struct ActionKey(
 impl ActionKey {
     /// Returns the action that records the request's changes.
     pub async fn action(&self, catalog: &Catalog, caller: &Caller) -> Result<Action, ShopError> {
-        Ok(catalog.edit_by(caller.author(), self.0.as_deref()).await?)
+        Ok(catalog.edit_by(caller.author(), self.0.clone()).await?)
     }
 }
 

@@ -81,7 +81,12 @@ impl Shop {
     #[must_use]
     pub fn new_action(&self, kind: ActionKind, author: Author) -> Self {
         let id = self.shared.host.ids.next();
-        self.acting(Action { id, kind, author })
+        self.acting(Action {
+            id,
+            kind,
+            author,
+            key: None,
+        })
     }
 
     /// Returns a handle whose writes are recorded as a part of this action.

@@ -17,7 +17,8 @@ const NAME: &str = "history_record";
 const RECORD_POSTGRES: &str = include_str!("record.sql");
 static ACTION_SQLITE: Statement = statement(
     NAME,
-    "INSERT OR IGNORE INTO stanchion_catalog.actions (id, kind, author_id, author_name, created_at) VALUES ($1, $2, $3, $4, $5)",
+    "INSERT OR IGNORE INTO stanchion_catalog.actions (id, kind, author_id, author_name, action_key, created_at)
+    VALUES ($1, $2, $3, $4, $5, $6)",
 );
 static CHANGE_SQLITE: Statement = statement(
     NAME,
@@ -203,6 +204,7 @@ pub(crate) fn insert_on_postgres(entries: &[Entry]) -> PgQuery {
         .bind(column(entries, |entry| entry.record.category.as_deref()))
         .bind(column(entries, |entry| entry.record.name.as_str()))
         .bind(column(entries, |entry| entry.record.diff.as_str()))
+        .bind(column(entries, |entry| entry.record.action.key.as_deref()))
         .named(NAME)
 }
 
@@ -220,11 +222,16 @@ pub(crate) fn insert_on_sqlite(
         record,
     } in entries
     {
-        let Action { id, kind, author } = &*record.action;
+        let Action {
+            id,
+            kind,
+            author,
+            key,
+        } = &*record.action;
         if previous.replace(*id) != Some(*id) {
             ACTION_SQLITE.execute(
                 connection,
-                (id, kind.as_str(), &author.id, &author.name, now),
+                (id, kind.as_str(), &author.id, &author.name, key, now),
             )?;
         }
         let values = (

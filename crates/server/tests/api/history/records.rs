@@ -1,9 +1,11 @@
 //! The entries that each write leaves in the history.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_store::query::Query;
 use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
 
@@ -14,6 +16,7 @@ use crate::world::{each, product};
 on_both_databases! {
     each_write_is_recorded_with_its_author_and_its_values
     the_requests_of_one_save_are_one_action
+    an_action_key_lasts_an_hour_however_many_edits_follow
     the_history_of_a_later_release_is_tolerated
     every_route_that_changes_the_catalog_is_recorded
 }
@@ -125,6 +128,35 @@ async fn the_requests_of_one_save_are_one_action(shop: Shop) {
         .overwrite(Method::PATCH, "/v1/products/b")
         .header("action-key", "a b");
     assert_eq!(invalid.json(&cost).status().await, 400);
+}
+
+async fn an_action_key_lasts_an_hour_however_many_edits_follow(shop: Shop) {
+    shop.create("a", json!({"stock": {"on_hand": 3}})).await;
+    shop.create("b", json!({})).await;
+    let save = async |patch: Value| {
+        let request = shop.overwrite(Method::PATCH, "/v1/products/a");
+        let request = request.header("action-key", "save-1").json(&patch);
+        request.fetch().ok().await;
+        shop.get("/v1/products/a/history").await["items"][0]["action_id"].clone()
+    };
+    let age = async |minutes: u64| {
+        let sql = "UPDATE stanchion_catalog.actions SET created_at = created_at - $1";
+        let query = Query::new("age", sql).bind_duration(Duration::from_mins(minutes));
+        query.execute(&shop.world.store).await.unwrap();
+    };
+
+    // A change of the stock alone stores its action with another statement.
+    let first = save(json!({"stock": {"on_hand": 5, "expected": 3}})).await;
+    for cost in 1..=101 {
+        shop.patch("/v1/products/b", json!({"cost": cost})).await;
+    }
+    age(55).await;
+    assert_eq!(save(json!({"cost": 1})).await, first);
+
+    age(6).await;
+    let second = save(json!({"cost": 2})).await;
+    assert_ne!(second, first);
+    assert_eq!(save(json!({"cost": 3})).await, second);
 }
 
 async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {

@@ -1,0 +1,2 @@
+-- The `Action-Key` with which further requests of the author can join an edit.
+ALTER TABLE stanchion_catalog.actions ADD COLUMN action_key text COLLATE "C";
