@@ -1,4 +1,4 @@
-//! Rules for source files: file names, forbidden code, sleeps in tests.
+//! Rules for source files: file names, forbidden code, long comments, sleeps in tests.
 
 use super::File;
 use super::rust::{Parts, divide, line_of, test_lines};
@@ -18,12 +18,16 @@ const BANNED_CODE: &[(&str, &str)] = &[
     ("unsafe{", "unsafe code is forbidden"),
 ];
 
+/// The width at which rustfmt wraps code. It leaves comments alone.
+const MAX_COLUMNS: usize = 100;
+
 const SLEEPS: &[&str] = &["thread::sleep", "time::sleep", " sleep(", "(sleep("];
 
 pub(super) fn check(files: &[File]) -> Vec<Violation> {
     let mut violations = Vec::new();
     for file in files {
         violations.extend(empty_name(&file.path));
+        long_comments(file, &mut violations);
         if file.has_ending(".rs") {
             let parts = divide(&file.text);
             banned_code(file, &parts, &mut violations);
@@ -68,6 +72,32 @@ fn banned_code(file: &File, parts: &Parts, violations: &mut Vec<Violation>) {
                 let what = format!("`{}`: {why}", word.trim());
                 violations.push(at_line(file, &parts.code, at, &what));
             }
+        }
+    }
+}
+
+/// Tables and code blocks cannot be wrapped, and a released migration must not change.
+fn long_comments(file: &File, violations: &mut Vec<Violation>) {
+    let marker = match file.path.rsplit('.').next() {
+        _ if file.path.contains("/migrations/") => return,
+        _ if file.path.starts_with("compatibility/releases/") => return,
+        Some("rs") => "//",
+        Some("sql" | "lua") => "--",
+        _ => return,
+    };
+    let mut is_code = false;
+    for (index, line) in file.text.lines().enumerate() {
+        let Some(comment) = line.trim_start().strip_prefix(marker) else {
+            continue;
+        };
+        let text = comment.trim_start_matches(['/', '!', ' ']);
+        if text.starts_with("```") {
+            is_code = !is_code;
+        }
+        if line.chars().count() > MAX_COLUMNS && !is_code && !text.starts_with('|') {
+            let place = format!("{}:{}", file.path, index + 1);
+            let what = format!("wrap this comment at {MAX_COLUMNS} columns");
+            violations.push(Violation::new(place, what));
         }
     }
 }
@@ -161,6 +191,22 @@ mod tests {
             assert_eq!(violations("a.rs", text).len(), count, "{text}");
         }
         assert_eq!(violations("crates/a/README.md", "```ignore\n```").len(), 1);
+    }
+
+    #[test]
+    fn a_long_comment_is_found_unless_it_cannot_be_wrapped() {
+        let words = "é".repeat(97);
+        for (path, text, count) in [
+            ("a.rs", format!("// {words}"), 0),
+            ("a.rs", format!("/// {words}"), 1),
+            ("a.sql", format!("  -- {words}"), 1),
+            ("a/migrations/1.sql", format!("  -- {words}"), 0),
+            ("a.rs", format!("//! | {words} |"), 0),
+            ("a.rs", format!("/// ```\n/// {words}\n/// ```"), 0),
+            ("a.rs", format!("/// ```\n/// ```\n/// {words}"), 1),
+        ] {
+            assert_eq!(violations(path, &text).len(), count, "{text}");
+        }
     }
 
     #[test]

@@ -5,8 +5,9 @@
 -- the server's settings or else 0, and the operations:
 --   check n (bucket cost)*n                          takes all costs or none
 --   charge bucket cost                               takes a cost, below zero if necessary
---   refund bucket cost                               returns a cost; from 2^53 on it resets the bucket
---   once marker milliseconds (charge or refund)     counts the cost as 0 while the marker, an index in KEYS, exists
+--   refund bucket cost                               returns a cost; 2^53 or more resets the bucket
+--   once marker milliseconds (charge or refund)      counts the cost as 0 while the marker, an
+--                                                    index in KEYS, exists
 --   lend bucket id tokens microseconds n (settled)*n settles leases, and grants one
 --   settle bucket n (settled)*n                      settles leases
 -- A bucket is its index in KEYS and its shape: units per token, units per microsecond, and tokens of a full bucket.
