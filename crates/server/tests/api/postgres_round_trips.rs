@@ -183,7 +183,7 @@ impl MeasuredServer {
         for (exchange, count) in counts {
             writeln!(self.report, "  {count} times in {MEASURED} requests").unwrap();
             for (number, pipeline) in (1..).zip(exchange.pipelines) {
-                for sql in flight {
+                for sql in pipeline {
                     writeln!(self.report, "    {number}: {:.110}", one_line(&sql)).unwrap();
                 }
             }
