@@ -1,4 +1,4 @@
-//! Backends, which keep the buckets.
+//! Backends, which store the token buckets.
 
 mod bucket_store;
 #[cfg(any(feature = "redis", feature = "store"))]
@@ -41,24 +41,31 @@ pub use redis::{FailoverStatus, Promise, Redis, RedisAddress, RedisConfig};
 pub use shadow::Shadow;
 pub use split::Split;
 
-/// A backend, which keeps buckets.
+/// Storage for token buckets, such as memory, Redis or a database.
 ///
-/// For every bucket, and between any two moments of its clock, it admits at most the burst and the tokens of the rate.
-/// A restart does not grant a burst again: a backend either remembers spent tokens, or starts with empty buckets. After an
-/// error, tokens that the backend may have taken count as spent. [`Initial::Full`](crate::Initial::Full) and postpaid costs
-/// promise less, and [`Decision::bound`] states the difference.
+/// In any time window, measured by the backend's clock, a bucket admits at most its burst plus the
+/// tokens that its rate adds in that window. With a burst of 3 and one token a minute, that is 13
+/// tokens in ten minutes.
+///
+/// A restart does not grant the burst again: a backend either remembers the spent tokens, or starts
+/// with empty buckets. If a call fails, any tokens that it may have taken count as spent.
+/// [`Initial::Full`](crate::Initial::Full) and postpaid costs weaken this guarantee, and
+/// [`Decision::bound`] says by how many tokens.
 #[async_trait]
 pub trait Backend: Send + Sync + fmt::Debug {
-    /// Takes the costs of all checks, or none. Decisions are in the order of the checks.
+    /// Takes the tokens for all checks, or for none if any limit denies the call. Returns one
+    /// decision for each check, in the same order.
     ///
     /// # Errors
     /// [`LimiterError::DuplicateBucket`] when two checks name the same bucket; errors of the backend.
     async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError>;
 
-    /// Takes a postpaid cost, below zero if necessary. The call is allowed if the bucket had a whole token before.
+    /// Charges for work that is already done, even if that takes the bucket below zero. The call is
+    /// allowed if the bucket had at least one whole token before the charge.
     ///
-    /// A debt is at most one burst or the refill of [`MAX_DEBT`](crate::MAX_DEBT), whichever is more. The retry of a cost
-    /// [with an id](Check::with_id) counts as a cost of 0.
+    /// The debt is capped at one burst, or at the tokens that the rate adds in
+    /// [`MAX_DEBT`](crate::MAX_DEBT) if those are more. Retrying a charge
+    /// [with the same id](Check::with_id) takes no further tokens.
     ///
     /// # Errors
     /// Errors of the backend; [`LimiterError::Config`] if it does not implement this method.
@@ -68,17 +75,21 @@ pub trait Backend: Send + Sync + fmt::Debug {
         ))
     }
 
-    /// Returns the cost of a check to its bucket. It pays the debt first, and fills up to the burst minus the leased tokens. A
-    /// [postpaid](Check::postpaid) cost can exceed the burst, and [`Check::reset`] returns everything.
+    /// Puts the tokens of a check back into its bucket.
     ///
-    /// The bucket may have refilled since the check. A time window that includes the refund and not the check can
-    /// therefore admit the cost in addition to its limit.
+    /// They repay any debt first, and then fill the bucket up to its burst, minus any tokens that
+    /// are out on lease. To refund more than the burst, pass a [postpaid](Check::postpaid) check.
+    /// To refill the bucket completely, pass [`Check::reset`].
+    ///
+    /// The bucket may have refilled since the check. A time window that contains the refund but not
+    /// the check can therefore exceed the limit by the refunded tokens.
     ///
     /// # Errors
     /// Errors of the backend.
     async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError>;
 
-    /// Runs a single check like [`Backend::check`] if this needs no waiting. Otherwise returns `None` and takes nothing.
+    /// Runs a single check like [`Backend::check`] if it can be decided without waiting. Otherwise
+    /// returns `None` and takes no tokens.
     fn check_now(&self, _ask: &Check<'_>) -> Option<Result<Decision, LimiterError>> {
         None
     }

@@ -1,23 +1,28 @@
-//! The token bucket, in integers. Pure: `now` is an argument.
+//! The token bucket algorithm in integer arithmetic. It does no I/O, and takes the time as an
+//! argument.
 //!
-//! A token consists of units, and each microsecond adds an integral number of them. For a rate of `n` tokens in `p` microseconds,
-//! reduced to `a / b`, a token has `b` units and a microsecond adds `a`. Nothing is rounded, so one token per day and ten million
-//! per second are both exact. A full bucket has fewer than 2^53 units, so the Redis script, which uses double precision, gets the
-//! same results.
+//! To avoid rounding, a token is divided into *units*, so that each microsecond adds a whole number
+//! of them. At 3 tokens a second, a token has 1,000,000 units and each microsecond adds 3. In
+//! general, `n` tokens in `p` microseconds are reduced to the fraction `a / b`: a token has `b`
+//! units, and a microsecond adds `a`.
+//!
+//! One token per day and ten million per second are therefore both exact. A full bucket has fewer
+//! than 2^53 units, so the Redis script gets the same results in double precision.
 
 use std::time::Duration;
 
 use crate::model::InvalidLimit;
 use crate::{RETRY_WINDOW, Rate};
 
-/// Longest time in which an empty bucket may fill.
+/// Longest time that a limit may take to refill an empty bucket.
 pub const MAX_FILL: Duration = Duration::from_hours(10 * 366 * 24);
-/// Longest time in which the rate repays a debt, unless a burst takes longer. Postpaid costs beyond that are forgiven.
+/// Cap on a bucket's debt, as the time that the rate needs to repay it. A debt of one burst is
+/// allowed even if it takes longer. Postpaid costs beyond the cap are forgiven.
 pub const MAX_DEBT: Duration = Duration::from_hours(24);
 /// Upper bound for the units of a full bucket.
 const EXACT: u128 = 1 << 53;
 
-/// Constants of the buckets of a limit.
+/// A limit's rate and burst, converted to the integer units in which its buckets count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Shape {
     units_per_token: u64,
@@ -25,11 +30,13 @@ pub struct Shape {
     burst: u64,
 }
 
-/// Content of a bucket at a moment of its clock.
+/// The tokens in one bucket, as of its last update.
 ///
-/// A clock that steps back adds no tokens and removes none. A clock that steps forward by ε adds the tokens of ε.
+/// If the clock jumps back, the bucket neither gains nor loses tokens. If it jumps forward, the
+/// bucket refills as if that time had passed.
 ///
-/// While tokens are lent, the bucket fills only up to the burst minus the lent tokens. Otherwise they would exist twice.
+/// While tokens are out on lease, the bucket refills only to its burst minus those tokens.
+/// Otherwise they could be spent twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bucket {
     units: u64,
@@ -40,16 +47,16 @@ pub struct Bucket {
     at_us: u64,
 }
 
-/// State of a bucket in relation to a cost.
+/// The result of asking a bucket for a number of tokens (the cost).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Level {
-    /// Whether the bucket holds the cost.
+    /// Whether the bucket had enough tokens for the cost.
     pub holds: bool,
     /// Whole tokens in the bucket.
     pub tokens: u64,
-    /// Tokens below zero, rounded up.
+    /// The bucket's debt in tokens, rounded up.
     pub owed: u64,
-    /// Time until it holds the cost; zero when it does.
+    /// Time until the bucket has enough tokens for the cost; zero if it has them now.
     pub until_held: Duration,
     /// Time until it is full.
     pub until_full: Duration,
@@ -71,7 +78,7 @@ impl Shape {
         burst: 1_000_000,
     };
 
-    /// Constants for a rate and a burst.
+    /// Converts a rate and a burst.
     ///
     /// # Errors
     /// [`InvalidLimit`] when a value is zero, the period is not an integral number of microseconds, or a bucket would take longer
@@ -133,7 +140,8 @@ impl Shape {
         self.units_per_micro
     }
 
-    /// Time in which a bucket with `held` tokens fills to `tokens`; zero when it has them.
+    /// Returns how long a bucket takes to refill from `held` to `tokens` tokens; zero if it already
+    /// has enough.
     #[must_use]
     pub fn time_for(self, tokens: u64, held: u64) -> Duration {
         let missing = tokens.min(self.burst).saturating_sub(held);
@@ -226,8 +234,10 @@ impl Bucket {
         (self.units, self.at_us)
     }
 
-    /// The same bucket for a changed limit. It keeps the tokens that fit beside the lent ones, or its debt, with their fractions. Up
-    /// to `now_us` it fills at the old rate.
+    /// Converts the bucket after its limit's rate or burst has changed.
+    ///
+    /// It refills at the old rate until `now_us`. It then keeps its debt, or as many tokens as fit
+    /// into the new burst minus the leased tokens. Fractions of a token carry over.
     #[must_use]
     pub fn in_shape(mut self, from: Shape, to: Shape, now_us: u64) -> Self {
         if from == to {
@@ -259,7 +269,8 @@ impl Bucket {
         self.units += (units - repaid).min(self.ceiling(shape) - self.units);
     }
 
-    /// Takes a postpaid cost, below zero if necessary. The level holds if the bucket had a whole token before.
+    /// Takes a postpaid cost, even if that goes below zero. [`Level::holds`] is `true` if the
+    /// bucket had at least one whole token before.
     pub fn charge(&mut self, shape: Shape, now_us: u64, cost: u64) -> Level {
         self.fill(shape, now_us);
         let was_empty = self.units < shape.units_per_token;
@@ -270,14 +281,14 @@ impl Bucket {
         self.level(shape, was_empty.into())
     }
 
-    /// Level for a cost, which is not taken.
+    /// Tests whether the bucket has `cost` tokens, without taking them.
     #[must_use]
     pub fn peek(mut self, shape: Shape, now_us: u64, cost: u64) -> Level {
         self.fill(shape, now_us);
         self.level(shape, cost)
     }
 
-    /// Takes a cost if the bucket holds it.
+    /// Takes `cost` tokens if the bucket has that many.
     pub fn take(&mut self, shape: Shape, now_us: u64, cost: u64) -> Level {
         self.fill(shape, now_us);
         let asked = self.level(shape, cost);
@@ -288,13 +299,14 @@ impl Bucket {
         self.level(shape, 0)
     }
 
-    /// Returns tokens, which pay the debt first, up to the burst minus the lent tokens.
+    /// Puts tokens back. They repay any debt first, and then fill the bucket up to its burst minus
+    /// the leased tokens.
     pub fn refund(&mut self, shape: Shape, now_us: u64, tokens: u64) {
         self.fill(shape, now_us);
         self.add(shape, tokens.saturating_mul(shape.units_per_token));
     }
 
-    /// Lends tokens if the bucket holds them.
+    /// Takes tokens for a lease if the bucket has that many.
     pub fn lend(&mut self, shape: Shape, now_us: u64, tokens: u64) -> Level {
         let asked = self.take(shape, now_us, tokens);
         if asked.holds {
@@ -303,21 +315,22 @@ impl Bucket {
         asked
     }
 
-    /// Ends a loan of `tokens`: `unspent` tokens return, and the bucket can fill up to its burst again.
+    /// Ends a lease of `tokens`. Its `unspent` tokens go back into the bucket, and it no longer
+    /// limits how far the bucket refills.
     pub fn end(&mut self, shape: Shape, now_us: u64, tokens: u64, unspent: u64) {
         self.fill(shape, now_us);
         self.lent = self.lent.saturating_sub(tokens);
         self.refund(shape, now_us, unspent.min(tokens));
     }
 
-    /// Whether a cost fits beside the lent tokens, possibly after some time.
+    /// Whether the bucket can ever reach `cost` tokens while its current leases are active.
     #[must_use]
     pub fn may_hold(&self, shape: Shape, cost: u64) -> bool {
         let ceiling = self.ceiling(shape);
         shape.units_of(cost).is_some_and(|units| units <= ceiling)
     }
 
-    /// Lent tokens.
+    /// Number of tokens that are out on lease.
     #[must_use]
     pub fn lent(&self) -> u64 {
         self.lent

@@ -27,7 +27,8 @@ impl LimiterBuilder {
         Self { memory, ..self }
     }
 
-    /// Sets the number of servers that divide a limit with [`Fallback::Share`](crate::Fallback::Share) during an outage; default 1.
+    /// Sets the number of servers among which a limit with
+    /// [`Fallback::Share`](crate::Fallback::Share) is divided during an outage; default 1.
     #[must_use]
     pub fn servers(self, servers: ServerCount) -> Self {
         Self { servers, ..self }

@@ -1,4 +1,5 @@
-//! Conformance suite for backends. Each case is named after a promise, and panics when the backend breaks it.
+//! Conformance suite for backends. Each case is named after a guarantee, and panics if the backend
+//! breaks it.
 
 mod bursts;
 mod calls;

@@ -24,24 +24,25 @@ pub enum LimiterError {
     /// A call has too many checks.
     #[error("a call can check at most {MAX_CHECKS} limits")]
     TooManyChecks,
-    /// The bounds of a request for a lease are violated.
+    /// A [`LeaseRequest`](crate::backend::LeaseRequest) has a value that is out of bounds.
     #[error(
         "a lease must have at least 1 token, last from {MIN_LIFETIME:?} to {MAX_LIFETIME:?}, and settle at most \
          {MAX_SETTLED} other leases"
     )]
     InvalidLease,
-    /// The backend cannot be reached. Tokens that it took count as spent.
+    /// The backend cannot be reached. Any tokens that the call may have taken count as spent.
     #[error("the buckets cannot be reached: {0}")]
     Unavailable(String),
     /// The backend is not configured correctly.
     #[error("the rate limit backend is misconfigured: {0}")]
     Config(String),
-    /// The backend cannot remember the id of a cost.
+    /// The backend does not support [`Check::with_id`](crate::Check::with_id).
     #[error(
         "gossip cannot recognize a retry; send no idempotency key, or keep the buckets in the database or in Redis"
     )]
     IdsUnsupported,
-    /// The backend has no room for another id of a cost or another receipt, or gossip has none for another bucket.
+    /// The backend has no room to record another retry id or receipt or, with gossip, another
+    /// bucket.
     #[error("too many buckets are in use")]
     TooManyBuckets,
     /// The receipt was not issued for this bucket, or is too old.
@@ -52,7 +53,7 @@ pub enum LimiterError {
 }
 
 impl LimiterError {
-    /// Whether the backend could not respond, for a reason that has nothing to do with the check.
+    /// Whether the error lies with the backend, such as an outage, and not with the check itself.
     #[must_use]
     pub fn is_unavailable(&self) -> bool {
         matches!(

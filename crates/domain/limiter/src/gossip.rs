@@ -1,32 +1,43 @@
-//! Token buckets that several nodes debit without asking each other. Pure: `now` is an argument.
+//! Token buckets that several nodes share without coordinating their calls. The module does no I/O,
+//! and takes the time as an argument.
 //!
-//! Each node publishes the number of tokens that it has taken, in a counter that only grows. It debits its own bucket by its own
-//! tokens and by those of the other nodes. The bucket can go into debt. Then the node admits nothing until the debt is paid back.
+//! Each node has its own copy of a bucket, and publishes a running total of the tokens that it has
+//! taken. When it learns that another node has taken tokens, it subtracts them from its copy too.
+//! That can put the copy into debt, and the node then admits nothing until the debt is repaid.
 //!
-//! **The bound.** Assume that every node, whenever it admits a call, knows all admissions of the others up to a time Δ before.
-//! Consider a time window that starts at t0 and ends with an admission by node i at time t. The bucket of i had no debt then, so the
-//! admissions of i in the window, and those of the others until t − Δ, are at most B + r·(t − t0). The N − 1 other nodes admitted
-//! the remaining tokens within Δ. Each of them admits no more in that time than its own bucket allows, and no more than its clients
-//! request. The excess is therefore at most **(N − 1)·min(B + r·Δ, λ·Δ)**, where λ is the request rate of another node.
+//! **How far can a limit be exceeded?** Updates take time to arrive, so nodes can spend the same
+//! tokens. Take N nodes, a burst B and a rate r. If each node gets requests at the rate λ, and
+//! updates arrive within the time Δ, the excess is at most **(N − 1)·min(B + r·Δ, λ·Δ)**. With
+//! three nodes that each get 100 requests a second, and a delay of 0.2 seconds, that is at most 40
+//! tokens.
 //!
-//! With fast gossip, Δ is two gossip intervals s and a round trip. If the burst is much larger than r·Δ, the bound is
-//! (N − 1)·min(B, λ·(2s + RTT)). During a partition, Δ grows. Each of k groups admits B + r·D in the time D, so the excess is
+//! To see why, consider a time window from t0 to t that ends with a call that node i admits. Its
+//! bucket had no debt then, so its own tokens in the window, plus those that the others took until
+//! t − Δ, are at most B + r·(t − t0). Any excess was admitted by the N − 1 other nodes in the last
+//! Δ. In that time, each of them admits no more than its own bucket allows, and no more than its
+//! clients request.
+//!
+//! Normally, Δ is two gossip intervals s plus a round trip. If the burst is much larger than r·Δ,
+//! the bound becomes (N − 1)·min(B, λ·(2s + RTT)). During a network partition, Δ grows. If the
+//! nodes are split into k groups for the time D, each group admits B + r·D, so the excess is
 //! (k − 1)·(B + r·D).
 //!
-//! **The age Δ of the received data** is measured. The updates of a node repeat the latest updates that it had received from each
-//! other node. A node that finds its own updates there knows that all earlier updates have arrived. It needs only its own clock for
-//! this.
+//! **How is Δ measured?** Each update echoes the latest update that its sender had received from
+//! every other node. When a node sees its own update echoed, it knows that it has everything that
+//! the sender did before. This needs no synchronized clocks.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::bucket::{Bucket, Level, Shape};
 
-/// Counter of the tokens that a node has taken from a bucket. Within an era both numbers only grow. A node starts a later era when it
-/// counts from zero again.
+/// Running totals of the tokens that one node has taken from a bucket and refunded to it.
+///
+/// Both only grow. To count from zero again, the node starts a new *era*, whose totals replace the
+/// old ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Spent {
-    /// Era; 0 before the first updates.
+    /// Number of the era. A higher one is newer, and 0 means that there has been no update yet.
     pub era: u64,
     /// Tokens that were taken in this era.
     pub taken: u64,
@@ -49,7 +60,8 @@ impl Spent {
         }
     }
 
-    /// Tokens that were taken and returned since the state `known`.
+    /// Returns how many tokens were taken and how many were refunded since the earlier state
+    /// `known`.
     #[must_use]
     pub fn since(self, known: Self) -> (u64, u64) {
         let merged = known.merge(self);
@@ -109,7 +121,8 @@ impl<N: Ord + Clone> Counter<N> {
     }
 }
 
-/// A bucket that can go into debt, because other nodes debit it too.
+/// One node's copy of a shared bucket. It can go into debt, because other nodes spend the same
+/// tokens.
 #[derive(Clone, Copy, Debug)]
 pub struct Account {
     shape: Shape,
@@ -119,7 +132,8 @@ pub struct Account {
 }
 
 impl Account {
-    /// An account that was empty at `since_us`, with a debt of up to `owed` tokens. Higher debts are forgiven. `None` on overflow.
+    /// Creates an account that was empty at `since_us`. It can owe up to `owed` tokens, and any
+    /// debt beyond that is forgiven. Returns `None` if the numbers overflow.
     #[must_use]
     pub fn empty(shape: Shape, owed: u64, since_us: u64) -> Option<Self> {
         let deep = shape.deeper(owed)?;
@@ -136,7 +150,7 @@ impl Account {
         self.deep.burst() - self.shape.burst()
     }
 
-    /// Level for a cost, which is not taken.
+    /// Tests whether the account has `cost` tokens, without taking them.
     #[must_use]
     pub fn peek(&self, now_us: u64, cost: u64) -> Level {
         let owed = self.owed();
@@ -151,7 +165,7 @@ impl Account {
         level
     }
 
-    /// Takes a cost if the account holds it.
+    /// Takes `cost` tokens if the account has that many.
     pub fn take(&mut self, now_us: u64, cost: u64) -> Level {
         let asked = self.peek(now_us, cost);
         if !asked.holds {
@@ -161,7 +175,8 @@ impl Account {
         self.peek(now_us, 0)
     }
 
-    /// Debits tokens that another node has admitted. Unless it `may_owe`, the account does not go into debt.
+    /// Subtracts tokens that another node has admitted. The balance stops at zero unless `may_owe`
+    /// is set.
     pub fn debit(&mut self, now_us: u64, tokens: u64, may_owe: bool) {
         let there = self.bucket.peek(self.deep, now_us, 0).tokens;
         let least = if may_owe { 0 } else { self.owed() };
@@ -169,7 +184,8 @@ impl Account {
         self.bucket.take(self.deep, now_us, tokens);
     }
 
-    /// Takes a postpaid cost. The debt can exceed the one that other nodes can cause.
+    /// Takes a postpaid cost. Unlike [`Account::debit`], it can take the debt beyond the account's
+    /// `owed` tokens.
     pub fn charge(&mut self, now_us: u64, cost: u64) {
         self.bucket.charge(self.deep, now_us, cost);
     }
@@ -197,7 +213,8 @@ impl Account {
         self.bucket.content().1
     }
 
-    /// The same account for a limit that changed at `now_us`. It keeps the tokens, as far as they fit, or the debt.
+    /// Converts the account after its limit changed at `now_us`. It keeps its debt, or as many
+    /// tokens as fit into the new burst.
     #[must_use]
     pub fn in_shape(mut self, shape: Shape, owed: u64, now_us: u64) -> Option<Self> {
         if self.shape == shape {
@@ -215,7 +232,7 @@ impl Account {
     }
 }
 
-/// Tokens that a rate gives in a time, rounded up.
+/// Returns the tokens that the limit's rate adds in `time`, rounded up.
 #[must_use]
 pub fn accrued(shape: Shape, time: Duration) -> u64 {
     let units = time.as_micros() * u128::from(shape.units_per_micro());
@@ -223,8 +240,8 @@ pub fn accrued(shape: Shape, time: Duration) -> u64 {
     u64::try_from(tokens).unwrap_or(u64::MAX)
 }
 
-/// Largest excess over the limit by `others` nodes, whose updates are `age` old, if each gets requests for up to `demand` tokens in that
-/// time.
+/// Returns the most tokens that `others` nodes can admit beyond the limit, if their updates are
+/// `age` old and each is asked for up to `demand` tokens in that time.
 #[must_use]
 pub fn extra(shape: Shape, others: u64, age: Duration, demand: u64) -> u64 {
     let allowed = shape.burst().saturating_add(accrued(shape, age));

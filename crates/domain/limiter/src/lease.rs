@@ -1,16 +1,20 @@
-//! Leases: tokens that a server takes out of a bucket in advance and spends without a network call. Pure: `now` is an
-//! argument.
+//! Leases: tokens that a server takes out of a bucket in advance and spends without a network call.
+//! The module does no I/O, and takes the time as an argument.
 //!
-//! **Why leases keep the promise.** Let P be the tokens in the bucket plus the unspent tokens of all active leases.
+//! The store keeps a [`LendingBucket`]. A server spends [`LeasedTokens`], which its
+//! [`LeaseManager`] renews.
 //!
-//! * Time adds to P at the rate and only up to the burst, because the bucket fills only to the burst minus the lent tokens.
+//! **Why leases never exceed the limit.** Let P be the tokens that can still be spent: those in the
+//! bucket, plus the unspent ones of all active leases.
+//!
+//! * P grows no faster than the rate and never beyond the burst, because the bucket refills only to
+//!   its burst minus the leased tokens.
 //! * Spending lowers P.
-//! * Returning a lease moves tokens within P.
+//! * Granting or returning a lease only moves tokens, and leaves P unchanged.
 //! * An expired lease lowers P, because its holder stops spending before the store forgets it.
 //!
-//! Between any two moments, the spent tokens are therefore at most the burst and the tokens of the rate.
-//!
-//! [`LendingBucket`] is the side of the store. A server spends [`LeasedTokens`], which a [`LeaseManager`] renews.
+//! In any time window, the servers therefore spend at most the burst plus the tokens that the rate
+//! adds.
 
 mod demand;
 mod leased_tokens;

@@ -8,7 +8,8 @@ use crate::backend::{Backend, MAX_CHECKS};
 use crate::observe::Observed;
 use crate::{Check, Decision, Fallback, Limit, LimitName, LimiterError, Receipt};
 
-/// Limits of a server and the backend of their buckets. Cheap to clone; all clones share them.
+/// A rate limiter: a set of limits, and the backend that stores their buckets. Cheap to clone; all
+/// clones share both.
 #[derive(Clone, Debug)]
 pub struct Limiter(Arc<Inner>);
 
@@ -26,7 +27,7 @@ struct Inner {
 }
 
 impl Limiter {
-    /// Starts without limits. Install the metrics recorder before.
+    /// Creates a limiter without any limits. Install the metrics recorder first.
     #[must_use]
     pub fn new(backend: Arc<dyn Backend>) -> Self {
         Self::with(backend, None)
@@ -48,8 +49,11 @@ impl Limiter {
         }))
     }
 
-    /// Replaces all limits. A bucket whose limit has changed keeps the tokens that fit. It gets the new rate from the moment in
-    /// the [history](Limit::with_history) of the limit, or else from its next call.
+    /// Replaces all limits.
+    ///
+    /// If a limit has changed, its buckets keep their tokens, up to the new burst. The new rate
+    /// applies from the time in the limit's [history](Limit::with_history) or, without one, from
+    /// each bucket's next call.
     pub fn replace(&self, limits: impl IntoIterator<Item = Limit>) {
         let limits = limits.into_iter();
         let limits = limits.map(|limit| (limit.name().clone(), Arc::new(limit)));
@@ -78,8 +82,8 @@ impl Limiter {
         *held.unwrap_or_else(PoisonError::into_inner) = overrides;
     }
 
-    /// Returns the limit that applies to a key: its override, or else `limit`. Use it for [`Check::new`];
-    /// [`Limiter::check_owned`] calls it itself.
+    /// Returns the limit that applies to a key: the key's override if it has one, and otherwise
+    /// `limit`. Pass the result to [`Check::new`]. [`Limiter::check_owned`] does this for you.
     #[must_use]
     pub fn for_key(&self, limit: &Arc<Limit>, key: &str) -> Arc<Limit> {
         let held = self.0.overrides.read();
@@ -87,7 +91,8 @@ impl Limiter {
         limit.or_override(held.get(limit.name()).and_then(|keys| keys.get(key)))
     }
 
-    /// Reads a bucket in its store. Leased tokens count as spent, and neither shadow mode nor a fallback hides its state.
+    /// Reads a bucket's state from the store, without taking tokens. It bypasses shadow mode and
+    /// fallbacks, and counts leased tokens as spent.
     ///
     /// # Errors
     /// [`LimiterError::InvalidKey`], and errors of the backend.
@@ -107,7 +112,8 @@ impl Limiter {
         limits
     }
 
-    /// Takes the costs of all checks, or none; see [`Backend::check`]. Postpaid costs are always taken.
+    /// Takes the tokens for all checks, or for none if any limit denies the call; see
+    /// [`Backend::check`]. Postpaid costs are taken even then.
     ///
     /// # Errors
     /// As for [`Backend::check`].
@@ -174,7 +180,7 @@ impl Limiter {
         Ok(checks.iter().map(decide).collect())
     }
 
-    /// Returns the cost of a check; see [`Backend::refund`].
+    /// Puts the tokens of a check back into its bucket; see [`Backend::refund`].
     ///
     /// # Errors
     /// As for [`Backend::refund`].

@@ -1,4 +1,5 @@
-//! Operations on the buckets of a store that servers share, and their results. Pure: `now` is an argument.
+//! The operations that a shared store performs on its buckets, and their results. The module does
+//! no I/O, and takes the time as an argument.
 
 mod durable;
 mod row;
@@ -18,20 +19,23 @@ pub use usage::Usage;
 /// End of the namespace of overflow buckets.
 pub(crate) const OVERFLOW: &str = "#overflow";
 
-/// A bucket of a store.
+/// Everything that a store needs to find or create one bucket.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BucketRef {
     /// Key in the store.
     pub key: String,
-    /// Constants of the limit now.
+    /// The limit's current rate and burst.
     pub shape: Shape,
-    /// Content of the bucket if the store does not have it.
+    /// Decides how many tokens the bucket starts with if the store has no record of it.
     pub origin: Origin,
-    /// Key of the marker of a postpaid cost or a refund. While the store has it, the cost counts as 0.
+    /// Store key of the *marker* that makes a postpaid cost or a refund safe to retry. The first
+    /// attempt creates the marker, and while it exists, a retry changes nothing.
     pub marker: Option<String>,
-    /// Calendar of a quota. A database then counts the tokens of each period, up to the burst.
+    /// Period and time zone, if the limit is a quota. A database then counts the tokens used in
+    /// each period, up to the burst.
     pub quota: Option<Quota>,
-    /// Key of a receipt in a database. A check records its cost there, and a refund returns that cost instead of its own.
+    /// Store key of a receipt. A check records its cost under it, and a refund gives back that
+    /// recorded cost.
     pub receipt: Option<String>,
 }
 
@@ -56,14 +60,15 @@ pub(crate) fn namespace(key: &str) -> &str {
     key.split_once(':').unwrap_or_default().0
 }
 
-/// An operation on buckets. A store performs it completely or not at all.
+/// An atomic operation on one or more buckets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Operation {
-    /// Takes all costs, or none when one bucket is short.
+    /// Takes each cost from its bucket, or nothing if any bucket has too few tokens.
     Check(Vec<(BucketRef, u64)>),
     /// Takes a postpaid cost, below zero if necessary.
     Charge(BucketRef, u64),
-    /// Returns tokens. From 2^53 tokens on it is a reset, which also fills an unknown bucket.
+    /// Puts tokens back. An amount of 2^53 or more resets the bucket to full, even if the store has
+    /// no record of it.
     Refund(BucketRef, u64),
     /// Settles earlier leases and then grants a new one.
     Lend {
@@ -87,7 +92,7 @@ pub enum Operation {
 pub struct Response {
     /// Whether the tokens were taken or lent. A refund is granted unless its receipt is invalid.
     pub granted: bool,
-    /// Whether a quarantine is a reason for the denial.
+    /// Whether the call was denied during the quarantine that keeps buckets empty after a failover.
     pub is_quarantined: bool,
     /// Level of each bucket of a check, or of the bucket of a lease.
     pub levels: Vec<Level>,
@@ -149,10 +154,11 @@ impl Operation {
 }
 
 impl Response {
-    /// Decisions on the checks of a call; `bound` is [`Decision::bound`] of a limit.
+    /// Converts the response into one decision for each check. `bound` returns the
+    /// [`Decision::bound`] of a limit.
     ///
     /// # Errors
-    /// [`LimiterError::Unavailable`] when the result does not fit the checks.
+    /// [`LimiterError::Unavailable`] when the response does not match the checks.
     pub fn decisions(
         &self,
         limits: &[&Limit],
@@ -168,7 +174,7 @@ impl Response {
         Ok(limits.iter().zip(&self.levels).map(decide).collect())
     }
 
-    /// Response to a request for a lease.
+    /// Converts the response to a lease request into its result.
     ///
     /// # Errors
     /// As for [`Response::decisions`].

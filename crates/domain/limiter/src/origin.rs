@@ -23,16 +23,21 @@ const MAX_VERSIONS: usize = 4;
 /// How many tokens a bucket has before its first use.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Initial {
-    /// Full if the backend knows every token that the limit has admitted. Otherwise empty at the start of the backend.
+    /// Full if the limit was created after the backend started, or if the backend never loses data.
+    /// Otherwise the bucket counts as empty at the backend's start, and has refilled since.
     #[default]
     Auto,
-    /// Always full. Each loss of the buckets can admit one more burst.
+    /// Always full. Each time that the backend loses its data, a key can get one extra burst.
     Full,
-    /// Empty at the creation of the limit, and after a loss of the buckets.
+    /// Empty when the limit is created and whenever the backend loses its data, and refilling from
+    /// then on.
     Empty,
 }
 
-/// Creation and latest changes of a limit.
+/// The times at which a limit was created and last changed.
+///
+/// It tells a backend whether an unknown bucket can have been used before, and from when a new rate
+/// applies.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LimitHistory {
     pub(crate) created_us: u64,
@@ -43,7 +48,7 @@ pub struct LimitHistory {
 }
 
 impl LimitHistory {
-    /// Starts the history of a limit that has admitted nothing before `created`.
+    /// Starts the history of a limit that was created at `created`, and admitted no calls before.
     #[must_use]
     pub fn new(created: Timestamp, shape: Shape) -> Self {
         let created_us = unix_us(created);
@@ -54,7 +59,8 @@ impl LimitHistory {
         }
     }
 
-    /// Adds a version; `None` if the latest version is newer or has the same shape.
+    /// Returns the history with a change of the rate or burst at the time `at`. Returns `None` if
+    /// nothing has changed, or if `at` is before the latest change.
     #[must_use]
     pub fn changed(&self, at: Timestamp, shape: Shape) -> Option<Self> {
         let at_us = unix_us(at);
@@ -120,7 +126,8 @@ impl fmt::Display for LimitHistory {
     }
 }
 
-/// Properties of a limit that decide the content of its unknown buckets, and of those that were last used before a change.
+/// A limit's [`Initial`] setting and its history. They decide how many tokens an unknown bucket
+/// has, and how an idle bucket catches up on changes of the limit.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Origin {
     pub(crate) initial: Initial,
@@ -130,7 +137,8 @@ pub struct Origin {
     pub(crate) is_override: bool,
 }
 
-/// Moment from which a backend knows all spent tokens. The default fits a store whose clock counts from 1970.
+/// The time since which a backend knows about every spent token, usually when it started. The
+/// default is for a store that never loses data, and whose clock is Unix time.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Start {
     /// On the clock of its buckets.

@@ -6,7 +6,7 @@ use crate::{Check, Decision, Limit, LimitName, Limiter, LimiterError, Receipt};
 /// Largest integer of a structured field (RFC 9651).
 const MAX_INTEGER: u64 = 999_999_999_999_999;
 
-/// An owned check, for a layer that derives it from a request.
+/// A [`Check`] that owns its limit and key, so that middleware can build it from a request.
 #[derive(Clone, Debug)]
 pub struct OwnedCheck {
     /// The limit.
@@ -15,7 +15,7 @@ pub struct OwnedCheck {
     pub key: Arc<str>,
     /// Number of tokens.
     pub cost: u64,
-    /// Whether the cost has already arisen; see [`Check::postpaid`].
+    /// Whether the cost is for work that is already done; see [`Check::postpaid`].
     pub is_postpaid: bool,
     /// Id of a postpaid cost; see [`Check::with_id`].
     pub id: Option<String>,
@@ -54,7 +54,7 @@ pub struct Verdict {
 }
 
 impl Limiter {
-    /// Takes the costs of all checks, or none; see [`Limiter::check`]. The override of a key replaces its limit.
+    /// Like [`Limiter::check`], but applies each key's override, and returns a [`Verdict`].
     ///
     /// # Errors
     /// Those of [`Check::new`] and [`Limiter::check`].
@@ -87,7 +87,7 @@ impl Limiter {
 }
 
 impl Verdict {
-    /// The decisions of [`Limiter::check`] with their limits.
+    /// Creates a verdict from the decisions of [`Limiter::check`], each paired with its limit.
     #[must_use]
     pub fn new(decisions: Vec<(Arc<Limit>, Decision)>) -> Self {
         Self { decisions }
@@ -113,24 +113,28 @@ impl Verdict {
         denials.map(|(limit, _)| limit.name())
     }
 
-    /// Value of `Retry-After`: whole seconds, 1 or more, and not earlier than any `t` of [`Verdict::state_field`]. `None` when
-    /// the call is allowed.
+    /// Value of the `Retry-After` header, or `None` if the call is allowed. It is in whole seconds,
+    /// at least 1, and at least as long as every `t` in [`Verdict::state_field`].
     #[must_use]
     pub fn retry_after_seconds(&self) -> Option<u64> {
         let waits = self.visible().map(|(_, decision)| decision.retry_after);
         waits.max().filter(|wait| !wait.is_zero()).map(seconds)
     }
 
-    /// Value of `RateLimit-Policy`; empty without visible limits. `q` is the burst, `w` the whole seconds in which an empty
-    /// bucket fills.
+    /// Value of the `RateLimit-Policy` header, such as `"logins";q=3;w=180`. `q` is the burst, and
+    /// `w` the seconds that an empty bucket takes to refill. It is empty if there are no limits to
+    /// show.
     #[must_use]
     pub fn policy_field(&self) -> String {
         policy_field(self.visible().map(|(limit, _)| &**limit))
     }
 
-    /// Value of `RateLimit`; empty without visible limits. `r` is the number of remaining tokens, `t` the time until there is
-    /// one more. For a denied call, only the limits that denied it are listed, and `t` is the time until the next attempt. A limit
-    /// that allows everything because of an outage is omitted.
+    /// Value of the `RateLimit` header, such as `"logins";r=2;t=60`. `r` is the number of remaining
+    /// tokens, and `t` the seconds until there is one more. It is empty if there are no limits to
+    /// show.
+    ///
+    /// A denied call lists only the limits that denied it, and `t` is the time until it can be
+    /// retried. A limit that allows everything because of an outage is omitted.
     #[must_use]
     pub fn state_field(&self) -> String {
         // A cost above the burst is denied without any time to wait for.

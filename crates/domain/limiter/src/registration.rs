@@ -1,4 +1,5 @@
-//! Registration of the servers that share limits, in their database.
+//! Counts the servers that share limits. Each one registers in the database, and renews its
+//! registration regularly.
 
 use std::num::NonZeroU16;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -46,7 +47,8 @@ impl Renewals {
 }
 
 impl Registration {
-    /// A registration under a new `id`, which begins with the first [`Registration::renew`] and updates `count`.
+    /// Creates a registration with a unique `id`. It takes effect with the first
+    /// [`Registration::renew`], and keeps `count` up to date.
     #[must_use]
     pub fn new(store: &Store, id: Uuid, count: ServerCount) -> Self {
         let store = store.clone();
@@ -61,7 +63,8 @@ impl Registration {
 
     /// Renews the registration, deletes expired ones and returns the number of registered servers, this one included.
     ///
-    /// The [`ServerCount`] does not fall in the first 30 seconds, and in the first 30 seconds after an outage of the database.
+    /// For 30 seconds after the start or a database outage, the [`ServerCount`] can only rise,
+    /// because other servers may not have renewed yet.
     ///
     /// # Errors
     /// Those of the database. The last count remains.

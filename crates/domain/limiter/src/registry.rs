@@ -71,22 +71,23 @@ pub const MIGRATIONS: Migrations = Migrations {
 pub struct Stored {
     /// The limit.
     pub limit: Limit,
-    /// The requests that it covers, for [`Placing`]; `None` if applications only check it.
+    /// Which requests the limit applies to, as text that only the server interprets; see
+    /// [`Placing`]. It is `None` for a limit that applications check explicitly.
     pub placement: Option<String>,
-    /// Version. It is higher than those of all earlier changes of any limit.
+    /// Version of the last change. All limits share one sequence of versions.
     pub version: i64,
     /// Time of the last change, by the database's clock.
     pub updated_at: Timestamp,
 }
 
-/// Required state of a limit for a change.
+/// A condition that the stored limit must meet for a change to be applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Precondition {
-    /// Any state, also a missing limit.
+    /// No condition. The limit need not exist.
     None,
-    /// Any existing limit.
+    /// The limit must exist.
     Exists,
-    /// An existing limit with one of these versions.
+    /// The limit must exist, and have one of these versions.
     OneOf(Vec<i64>),
 }
 
@@ -121,7 +122,7 @@ pub enum RegistryError {
         "a quota's period and time zone cannot change; create another limit, or delete this one first"
     )]
     QuotaChanged,
-    /// The largest number of limits is reached.
+    /// There are already [`MAX_STORED`] limits.
     #[error("no more than {MAX_STORED} limits can be stored")]
     Full,
     /// The largest number of limits with a placement is reached.
@@ -159,7 +160,8 @@ struct Inner {
 }
 
 impl Registry {
-    /// Joins the stored limits with the `fixed` ones of the configuration. If both have the same name, the fixed one counts.
+    /// Creates a registry of the stored limits and the `fixed` ones from the configuration. A fixed
+    /// limit takes precedence over a stored one with the same name.
     #[must_use]
     pub fn new(store: &Store, limiter: Limiter, fixed: Vec<Limit>) -> Self {
         Self::placing(store, limiter, fixed, Placing::default())
@@ -197,9 +199,11 @@ impl Registry {
         self.0.fixed.iter().any(|limit| limit.name() == name)
     }
 
-    /// Whether the stored limit with this name has a placement, even one that this server does not apply.
+    /// Whether the stored limit with this name has a [placement](Stored::placement), even one that
+    /// this server does not apply.
     ///
-    /// Get the limit from the limiter first. The result is then at least as new as that limit.
+    /// Call it after you get the limit from the limiter, so that the answer is at least as recent
+    /// as that limit.
     #[must_use]
     pub fn is_placed(&self, name: &LimitName) -> bool {
         let placed = self.0.placed.read().unwrap_or_else(PoisonError::into_inner);
@@ -232,7 +236,7 @@ impl Registry {
     /// read the change feed.
     ///
     /// # Errors
-    /// [`RegistryError`] when nothing has changed.
+    /// A [`RegistryError`] if the limit could not be stored.
     pub async fn put(
         &self,
         limit: Limit,
@@ -242,7 +246,8 @@ impl Registry {
         edit.put(&limit, None, precondition).await
     }
 
-    /// Starts a change that depends on the stored limit. All other changes wait until it is stored or dropped.
+    /// Starts a read-modify-write of one limit. Other changes, to any limit, wait until the
+    /// [`Edit`] is stored or dropped.
     ///
     /// # Errors
     /// [`RegistryError::Fixed`], and those of the database.
@@ -256,8 +261,8 @@ impl Registry {
         })
     }
 
-    /// Deletes a limit with its overrides, and returns the version of the change. A new limit with its name gets new buckets.
-    /// `if_changed` is as for [`Edit::if_changed`].
+    /// Deletes a limit and its overrides, and returns the version of that change. If the name is
+    /// used again, the new limit gets new buckets. For `if_changed`, see [`Edit::if_changed`].
     ///
     /// # Errors
     /// As for [`Registry::put`], and [`RegistryError::NotFound`].
@@ -335,7 +340,8 @@ impl Registry {
         }
     }
 
-    /// Follows the change feed and reloads the limits after each change. Never returns without an error.
+    /// Follows the change feed and reloads the limits after each change. It returns only on an
+    /// error.
     ///
     /// # Errors
     /// Those of the database when the feed cannot be opened.
@@ -372,10 +378,11 @@ impl Edit<'_> {
         self
     }
 
-    /// Like [`Registry::put`], and stores the requests that the limit covers; see [`Placing`].
+    /// Like [`Registry::put`], but also stores which requests the limit applies to; see
+    /// [`Placing`].
     ///
     /// # Errors
-    /// [`RegistryError`] when nothing has changed.
+    /// A [`RegistryError`] if the limit could not be stored.
     pub async fn put(
         self,
         limit: &Limit,

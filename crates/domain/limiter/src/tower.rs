@@ -48,12 +48,13 @@ use crate::{Limiter, LimiterError, OwnedCheck, Verdict};
 
 pub use per_client::PerClient;
 
-/// `RateLimit-Policy`: the limits of a resource.
+/// The header `RateLimit-Policy`, which describes the limits that apply to a request.
 pub const POLICY: HeaderName = HeaderName::from_static("ratelimit-policy");
-/// `RateLimit`: the remaining tokens.
+/// The header `RateLimit`, which reports the remaining tokens.
 pub const STATE: HeaderName = HeaderName::from_static("ratelimit");
 
-/// Derives checks from a request. Functions from a request to checks implement it.
+/// Decides which checks a request must pass. Any function from a request to its checks implements
+/// this trait.
 pub trait Extract<B>: Send + Sync + 'static {
     /// The checks of a request. A request without checks is allowed.
     fn owned_checks(&self, request: &Request<B>) -> Vec<OwnedCheck>;
@@ -168,7 +169,7 @@ where
     }
 }
 
-/// Appends the fields of a verdict to the headers of a response.
+/// Adds a verdict's `RateLimit-Policy` and `RateLimit` headers to a response.
 pub fn add_fields(verdict: &Verdict, headers: &mut HeaderMap) {
     for (name, value) in [
         (POLICY, verdict.policy_field()),

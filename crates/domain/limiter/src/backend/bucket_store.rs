@@ -6,14 +6,15 @@ use super::{Backend, LeaseRequest, LendResult, Lender, Settled, all_differ};
 use crate::operation::{Operation, Response, bucket_of, bucket_with_marker, check_of};
 use crate::{Check, Decision, Limit, LimiterError};
 
-/// A store of buckets that performs each [`Operation`] completely or not at all. Every such store is a [`Backend`] and a
-/// [`Lender`].
+/// Shared storage for buckets that performs each [`Operation`] atomically. Implementing this trait
+/// also provides [`Backend`] and [`Lender`].
 #[async_trait]
 pub trait BucketStore: Send + Sync + fmt::Debug {
     /// Performs an operation.
     ///
     /// # Errors
-    /// [`LimiterError::Unavailable`] when the store cannot be reached. Tokens that it took count as spent.
+    /// [`LimiterError::Unavailable`] when the store cannot be reached. Any tokens that the
+    /// operation may have taken count as spent.
     async fn perform(&self, operation: Operation) -> Result<Response, LimiterError>;
 }
 

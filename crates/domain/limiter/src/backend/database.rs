@@ -27,26 +27,29 @@ const MAX_BATCH: usize = 64;
 const REPLY_WITHIN: Duration = Duration::from_secs(1);
 /// Attempts for a transaction that conflicts with that of another server.
 const ATTEMPTS: usize = 5;
-/// Rows that one statement deletes at most.
+/// Largest number of rows that [`Database::prune`] deletes with one statement.
 pub const PRUNE_STEP: u32 = 1_000;
 /// Rows are kept until a multiple of this period, so that most updates leave the index alone.
 const PRUNE_PERIOD_US: u64 = 600_000_000;
 
-/// Buckets in the service's own database, which all servers share.
+/// A backend that keeps its buckets in the service's own SQLite or PostgreSQL database, where all
+/// servers share them.
 ///
-/// The database remembers every spent token, and its clock decides. Operations that arrive during a transaction are
-/// performed together in the next one, so a server uses one connection for them. If another client keeps a row locked, only the
-/// operations on this row fail.
+/// Buckets survive a restart, and refill by the database's clock. This is the only backend that
+/// supports [quotas](crate::Quota) and [receipts](crate::Receipt). Wrap it in
+/// [`Leased`](super::Leased) to avoid most of the writes.
 ///
-/// After a failover to an asynchronous replica, a bucket may admit the tokens again that were taken within the replication lag: at
-/// most one burst more.
+/// Operations that arrive while a transaction is running are batched into the next one, so a server
+/// needs only one connection for them. If another client keeps a row locked, only the operations on
+/// that row fail.
 ///
-/// Each limit has a bounded number of partly used buckets. Further keys share 256 overflow buckets, which admit no more for any key.
-/// [`Database::prune`] counts the buckets, so servers can exceed the bound by those that other servers have created since.
+/// Each limit can have a bounded number of buckets that are not full. Beyond that, new keys share
+/// 256 overflow buckets, so a key may be denied early but never exceeds its limit. A server counts
+/// the buckets of other servers only in [`Database::prune`], so the total can exceed the bound
+/// between two such calls.
 ///
-/// It is the only backend that keeps [quotas](crate::Quota) and [receipts](crate::Receipt). Both are rows beside the buckets.
-///
-/// It is meant to stand behind [`Leased`](super::Leased), which saves most of the writes.
+/// A failover to an asynchronous replica forgets the tokens that were taken within the replication
+/// lag. A bucket may then admit them again, which adds at most one burst.
 #[derive(Debug)]
 pub struct Database {
     store: Store,
@@ -89,8 +92,8 @@ impl Rows {
 }
 
 impl Database {
-    /// At most `buckets` buckets for each limit in a store with the tables of [`crate::registry::MIGRATIONS`]. Must be called within a Tokio
-    /// runtime.
+    /// Creates a backend with at most `buckets` buckets for each limit. The store needs the tables
+    /// of [`crate::registry::MIGRATIONS`]. Must be called within a Tokio runtime.
     #[must_use]
     pub fn new(store: &Store, buckets: usize) -> Self {
         // A late response is better than none, so only timeouts open the circuit breaker.
@@ -109,8 +112,10 @@ impl Database {
         Self { store, calls, rows }
     }
 
-    /// Deletes the rows of full buckets in steps of [`PRUNE_STEP`] rows, and returns their number. Then it counts the other buckets.
-    /// To be called every minute.
+    /// Deletes the rows of full buckets, [`PRUNE_STEP`] at a time, and returns how many it deleted.
+    /// Call it every minute.
+    ///
+    /// It also counts each limit's remaining buckets, to enforce the bound on their number.
     ///
     /// # Errors
     /// Those of the database.

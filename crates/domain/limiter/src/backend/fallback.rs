@@ -9,16 +9,22 @@ use super::{Backend, Memory, MemoryConfig};
 use crate::model::Fallback;
 use crate::{Check, Decision, Initial, Limit, LimiterError, ServerCount};
 
-/// Applies the [`Fallback`] of each limit while the backend is unavailable.
+/// A wrapper that applies each limit's [`Fallback`] while the backend is unavailable.
 ///
-/// * `Deny` returns the error of the backend.
-/// * `Share` uses buckets in this server's memory. They are empty when the outage starts, and removed when it ends: with the first
-///   response from the backend at least 10 seconds after the last use of the shares. A backend can fail for a part of its keys only.
-///   A cost above the burst of a share is denied.
+/// * `Deny` returns the backend's error.
+/// * `Allow` allows every call.
+/// * `Share` enforces this server's share of the limit, such as a quarter with four servers, using
+///   buckets in memory. They start empty, and a cost above the share's burst is denied.
 ///
-/// [`LimiterError::TooManyBuckets`] counts as an outage. It gets no shares, because a flood of keys would use them up.
+/// A backend can fail for only some of its keys, so one response does not end the outage. The
+/// buckets in memory are dropped when the backend responds and they have not been needed for 10
+/// seconds.
 ///
-/// A limit with [`Initial::Full`] fails open: its shares start full, have at least one token, and apply to every error.
+/// [`LimiterError::TooManyBuckets`] counts as an outage too, but `Share` returns that error,
+/// because a flood of keys would use up the buckets in memory as well.
+///
+/// A limit with [`Initial::Full`] favors availability: its shares start full, hold at least one
+/// token, and are also used after `TooManyBuckets`.
 #[derive(Debug)]
 pub struct WithFallback {
     inner: Arc<dyn Backend>,
@@ -56,8 +62,8 @@ impl Outage {
 }
 
 impl WithFallback {
-    /// Adds the fallback to a backend. `shares` limits the buckets that are created during an outage. `servers` is the number of
-    /// servers that share a limit.
+    /// Wraps a backend. `shares` bounds the buckets in memory during an outage, and `servers` is
+    /// the number of servers among which a limit is divided.
     #[must_use]
     pub fn new(
         inner: Arc<dyn Backend>,

@@ -52,35 +52,45 @@ pub struct GossipConfig {
     pub name: String,
     /// Name of the cluster. Nodes of other clusters are ignored.
     pub cluster: String,
-    /// Address on which it listens.
+    /// Address on which this node listens.
     pub listen: SocketAddr,
-    /// Address at which the others reach it.
+    /// Address at which other nodes can reach this one.
     pub advertise: SocketAddr,
     /// Addresses of some other nodes, as `host:port`.
     pub seeds: Vec<String>,
-    /// Interval at which it publishes its updates, and fetches those of up to three other nodes. With thousands of changed buckets, an
-    /// interval far below 100 ms makes nodes fall behind.
+    /// Time between two gossip rounds. In each round, the node publishes its updates and fetches
+    /// those of up to three other nodes. With thousands of changed buckets, an interval far below
+    /// 100 ms makes nodes fall behind.
     pub interval: Duration,
     /// Largest number of nodes, including this one: 1 to 64. Further ones are ignored.
     pub nodes: u16,
-    /// Limits the debt of a bucket to the burst and the tokens of this time, for each other node. Excess tokens of a longer partition are
-    /// forgiven.
+    /// Longest network partition whose excess tokens are fully repaid afterwards.
+    ///
+    /// Nodes that cannot reach each other admit too much, which becomes a debt when they reconnect.
+    /// For each other node, that debt is capped at the burst plus the tokens that the rate adds in
+    /// this time.
     pub horizon: Duration,
-    /// Largest number of buckets of each limit, 1 or more. Full ones are removed when room is needed. Further ones get
-    /// [`LimiterError::TooManyBuckets`]. A round publishes some thousand buckets. With more changes, updates arrive later.
+    /// Largest number of buckets for each limit, 1 or more. Full buckets are removed to make room,
+    /// and if there are none, a new key gets [`LimiterError::TooManyBuckets`].
+    ///
+    /// One round publishes a few thousand changed buckets. If more have changed, their updates are
+    /// delayed.
     pub buckets: usize,
     /// Time after which a silent node is removed.
     pub forget: Duration,
-    /// Denies calls while the updates of other nodes are too old.
+    /// Enables strict mode, in which a node denies calls while its updates from other nodes are too
+    /// old.
     pub strict: Option<Strictness>,
 }
 
-/// Conditions under which a node admits calls.
+/// Conditions that must hold for a node in strict mode to admit calls.
 #[derive(Clone, Debug)]
 pub struct Strictness {
-    /// Number of nodes, this one included. While fewer are known, nothing is admitted.
+    /// Expected number of nodes, including this one. Calls are denied while fewer have sent recent
+    /// updates.
     pub servers: ServerCount,
-    /// Largest age of updates, at most 10 intervals. In normal operation updates are up to three intervals old.
+    /// Maximum age of a node's updates for them to count as recent, at most 10 intervals. In normal
+    /// operation, updates are up to three intervals old.
     pub age: Duration,
 }
 
@@ -144,7 +154,12 @@ impl GossipConfig {
     }
 }
 
-/// Buckets that servers share by gossip. Dropping it stops the gossip.
+/// A backend whose servers share their buckets by gossip, without a central store. Dropping it
+/// stops the gossip.
+///
+/// Each node decides with the updates that it has received so far, so together they can exceed a
+/// limit. [`crate::gossip`] explains by how much. The protocol is not authenticated, so its port
+/// belongs on a private network.
 #[derive(Debug)]
 pub struct Gossip {
     node: Arc<Node>,
@@ -192,19 +207,20 @@ impl Gossip {
         Ok(Self { node, task })
     }
 
-    /// Number of started rounds.
+    /// Number of gossip rounds that this node has started.
     #[must_use]
     pub fn rounds(&self) -> u64 {
         self.node.state().rounds()
     }
 
-    /// Last completely received round of each other node, by name.
+    /// For each other node, by name, the number of its last round that has arrived completely.
     #[must_use]
     pub fn received_rounds(&self) -> BTreeMap<String, u64> {
         self.node.state().received_rounds()
     }
 
-    /// Largest age of the updates from another node. All earlier admissions are known.
+    /// How far this node is behind the others: it knows about every call that they admitted longer
+    /// ago than this.
     #[must_use]
     pub fn oldest_view(&self) -> Duration {
         self.node.state().oldest(micros(&self.node.clock))

@@ -20,10 +20,10 @@ use keys::{LeasedKey, LeasedKeys};
 /// Configuration of [`Leased`].
 #[derive(Clone, Debug)]
 pub struct LeasedConfig {
-    /// Terms of the leases.
+    /// Settings for the size and lifetime of leases.
     pub terms: Terms,
-    /// Largest number of keys with leases, 1 or more. Checks of further keys go to the store. Idle keys are removed when room is
-    /// needed.
+    /// Largest number of bucket keys with leases, 1 or more. Idle keys are removed to make room,
+    /// and any further keys are checked in the store.
     pub keys: usize,
     /// Number of shards, 1 or more.
     pub shards: usize,
@@ -47,18 +47,22 @@ impl Default for LeasedConfig {
     }
 }
 
-/// Spends leased tokens. Keys with little demand have no leases, so the store checks their calls. Cheap to clone; all clones share
-/// the leases.
+/// A wrapper that takes tokens from a shared store in advance, so that most checks need no network
+/// call. Cheap to clone; all clones share the leases.
 ///
-/// All servers together admit no more than the store itself would, so the bound is that of the store. A server may deny a call
-/// although another server has unspent leases. [`Decision::remaining`] is an estimate when it comes from a lease.
+/// Only busy keys get leases, and the store checks the calls of all others. Together, the servers
+/// never admit more than the store alone would. They may admit less, because one server can deny a
+/// call while another holds unspent tokens. For a leased key, [`Decision::remaining`] is an
+/// estimate.
 ///
-/// A decision is valid from the moment at which its tokens were taken, which is before the clock is read. A check is denied if
-/// its lease has expired by then, or before the store has decided the other limits of the call. After an expired lease the
-/// store waits for twice the drift before it fills the bucket in its place.
+/// A check takes its tokens first and reads the clock afterwards, so it never spends an expired
+/// lease. It is also denied if the lease expires while the store decides the call's other limits.
+/// To allow for clock drift, the store waits a little longer (twice the [drift](Lender::drift))
+/// before it refills the tokens of an expired lease.
 ///
-/// Before a check calls the store, it waits for at most one second for other checks of its key, and for at most one second for a place
-/// among the requests for leases. Then it fails with [`LimiterError::Unavailable`].
+/// A check that needs the store waits up to one second for other checks of the same key, and up to
+/// one second for a free slot among the [`LeasedConfig::renewals`]. If either wait times out, it
+/// fails with [`LimiterError::Unavailable`].
 #[derive(Clone)]
 pub struct Leased(Arc<Inner>);
 
@@ -103,7 +107,8 @@ enum Obtained {
 }
 
 impl Leased {
-    /// Leases tokens of a store. Leases expire by the boot time of `clock`.
+    /// Wraps a store that grants leases. They expire by the boot time of `clock`, which keeps
+    /// running while the machine is suspended.
     ///
     /// # Errors
     /// [`LimiterError::Config`] when a value is out of bounds.
@@ -138,7 +143,7 @@ impl Leased {
         })))
     }
 
-    /// Returns all leases. To be called when the server stops.
+    /// Gives all leases back to the store. Call it when the server stops.
     ///
     /// # Errors
     /// The first error of the store. Leases that were not returned expire.
@@ -146,8 +151,8 @@ impl Leased {
         self.give_back(self.0.keys.all()).await
     }
 
-    /// Returns leases that will expire soon, because their unspent tokens would be lost. To be called about four times in the
-    /// lifetime of a lease.
+    /// Gives back the leases that will expire soon, whose unspent tokens would otherwise be lost.
+    /// Call it about four times per lease lifetime.
     ///
     /// # Errors
     /// As for [`Leased::give_back_all`].

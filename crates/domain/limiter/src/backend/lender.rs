@@ -7,21 +7,27 @@ use stanchion_kernel::Uuid;
 use super::Backend;
 use crate::{Check, Decision, Limit, LimiterError};
 
-/// A backend that grants leases: tokens that a server spends without a network call.
+/// A backend that grants leases: batches of tokens that a server spends without a network call.
 ///
-/// A lease is taken out of its bucket when it is granted. While it is active, the bucket fills only up to the burst minus the
-/// leased tokens. The store removes the lease after its lifetime, lengthened by [`Lender::drift`], and credits nothing for it.
-/// The holder stops earlier: after the lifetime, shortened by the drift, counted from its request. Its clock must also run while
-/// the machine is suspended.
+/// Granting a lease takes its tokens out of the bucket. While a lease of 50 tokens is active, a
+/// bucket with a burst of 1,000 refills only to 950. The holder *settles* the lease when it is
+/// done, which returns the unspent tokens. If it never does, the lease expires and they are lost.
+///
+/// The holder must stop spending before the store drops the lease, even if their clocks
+/// [drift](Lender::drift). So the store lengthens the lifetime by the drift, while the holder
+/// shortens it and counts from the moment it sent the request. The holder's clock must keep running
+/// while its machine is suspended.
 #[async_trait]
 pub trait Lender: Backend {
     /// Settles earlier leases and then grants a new one. A repeated request with the same id gets the same lease.
     ///
     /// # Errors
-    /// Errors of the backend. A lease that was granted nevertheless counts as spent.
+    /// Errors of the backend. If the lease was granted despite the error, its tokens count as
+    /// spent.
     async fn lend(&self, request: &LeaseRequest<'_>) -> Result<LendResult, LimiterError>;
 
-    /// Settles leases that their holder no longer uses.
+    /// Ends leases that their holder no longer uses, and returns their unspent tokens to the
+    /// bucket.
     ///
     /// # Errors
     /// Errors of the backend. Unsettled leases expire.
@@ -40,7 +46,8 @@ pub trait Lender: Backend {
 
 /// Default for [`Lender::drift`]: 1 %, far more than the drift of real clocks.
 pub const DRIFT: f64 = 0.01;
-/// Shortest lifetime of a lease. The drift of a shorter one would not be an integral number of microseconds.
+/// Shortest lifetime of a lease. For a shorter one, the drift would be lost in rounding to
+/// microseconds.
 pub const MIN_LIFETIME: Duration = Duration::from_millis(10);
 /// Longest lifetime of a lease.
 pub const MAX_LIFETIME: Duration = Duration::from_secs(60);
@@ -53,7 +60,8 @@ pub const MAX_SETTLED: usize = 8;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct LeaseId(pub Uuid);
 
-/// Period in which a store keeps its buckets. After a failover that may lose data, a new epoch starts without any leases.
+/// Identifier of a period in which a store has lost no data. A failover that may have lost some
+/// starts a new epoch, in which all earlier leases are void.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Epoch(pub Box<str>);
 
@@ -94,7 +102,7 @@ impl<'a> LeaseRequest<'a> {
     }
 }
 
-/// A finished lease.
+/// A lease that its holder has finished with, and reports back to the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settled {
     /// Identity of the lease.
@@ -117,7 +125,7 @@ pub enum LendResult {
     },
     /// The bucket has too few tokens.
     Refused {
-        /// State of the bucket, with the time until it has enough.
+        /// State of the bucket, including the time until it has enough tokens.
         decision: Decision,
     },
 }

@@ -16,8 +16,9 @@ use shard::Shard;
 /// Configuration of [`Memory`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemoryConfig {
-    /// Largest number of buckets of each limit, 1 or more. Full buckets are removed when room is needed. If none is full, further
-    /// keys share up to 256 overflow buckets in each shard, which admit no more for any key.
+    /// Largest number of buckets for each limit, 1 or more. Full buckets are removed to make room.
+    /// If none is full, new keys share up to 256 overflow buckets in each shard, so a key may be
+    /// denied early but never exceeds its limit.
     pub buckets: usize,
     /// Number of shards, 1 or more. Calls to different shards do not wait for each other.
     pub shards: usize,
@@ -45,7 +46,7 @@ pub struct Memory {
 }
 
 impl Memory {
-    /// Empty buckets.
+    /// Creates a backend whose buckets start empty.
     #[must_use]
     pub fn new(config: MemoryConfig, clock: Clock) -> Self {
         let shards = config.shards.max(1);

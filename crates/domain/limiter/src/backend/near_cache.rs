@@ -15,7 +15,8 @@ use crate::{Check, Decision, LimitName, LimiterError};
 pub struct NearCacheConfig {
     /// Largest number of cached denials, 1 or more.
     pub denials: usize,
-    /// Longest time for which a denial is cached. Until then, a refund on another server has no effect here.
+    /// Longest time for which a denial is cached. A refund on another server can take this long to
+    /// have an effect here.
     pub longest: Duration,
 }
 
@@ -30,10 +31,12 @@ impl Default for NearCacheConfig {
 
 const SHARDS: usize = 16;
 
-/// Caches denials until the bucket has tokens again, so that an exhausted key causes few calls to the backend. A cached denial also
-/// decides a call with several checks.
+/// A wrapper that caches denials, so that a client who keeps retrying causes few calls to the
+/// backend.
 ///
-/// It never allows a call by itself, so it keeps the promise of the backend behind it.
+/// A denial is cached until the bucket should have enough tokens again. If a call has several
+/// checks, one cached denial rejects it without asking the backend. The cache never allows a call,
+/// so it cannot cause a limit to be exceeded.
 #[derive(Debug)]
 pub struct NearCache {
     inner: Arc<dyn Backend>,

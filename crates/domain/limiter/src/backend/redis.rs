@@ -35,9 +35,12 @@ pub use stanchion_redis::RedisAddress;
 
 /// Buckets in a Redis server, with or without replicas, or in a Redis Cluster.
 ///
-/// One script makes all decisions, by the clock of Redis, and each run handles many calls. A promotion starts a new epoch. Its
-/// buckets are empty until the quarantine ends, so that no token is spent twice. [`Redis::failover_status`] tells whether the
-/// settings of Redis guarantee this. A [managed](FailoverStatus::is_managed) Redis keeps its buckets instead.
+/// A Lua script makes all decisions by Redis's clock, and each run handles a batch of calls.
+///
+/// A promoted replica may not know about the latest spent tokens. So each promotion starts a new
+/// *epoch*, in which all buckets stay empty for a short [quarantine](RedisConfig::quarantine) and
+/// no token can be spent twice. [`Redis::failover_status`] tells whether your Redis settings
+/// guarantee this. A [managed](FailoverStatus::is_managed) Redis keeps its buckets instead.
 #[derive(Debug)]
 pub struct Redis {
     config: RedisConfig,
@@ -104,13 +107,15 @@ impl Redis {
         })
     }
 
-    /// Guarantee during a failover with the current settings; `None` before the first contact.
+    /// Returns what the current Redis settings guarantee during a failover; `None` until Redis has
+    /// been reached.
     #[must_use]
     pub fn failover_status(&self) -> Option<FailoverStatus> {
         self.seen.get()
     }
 
-    /// Reads the time after which the Sentinels or the cluster consider a node lost; `None` for one server, or without a response.
+    /// Reads how long the Sentinels or the cluster wait before they consider a node down. Returns
+    /// `None` for a single server, or if there is no response.
     pub async fn detection_time(&self) -> Option<Duration> {
         detection::read(&self.config).await
     }
@@ -130,11 +135,14 @@ impl Redis {
         promise.bound(limit, assumed)
     }
 
-    /// Tests whether Redis accepts checks, and returns the latest start of an epoch by the clock of Redis. Only a limit that is younger
-    /// than that starts with full buckets.
+    /// Tests whether Redis accepts checks, and returns the time at which its newest epoch began, by
+    /// Redis's clock.
+    ///
+    /// Redis knows every token spent since then, so only a limit that was created later starts with
+    /// full buckets.
     ///
     /// # Errors
-    /// Those that a check would get.
+    /// The same errors that a check would get.
     pub async fn probe(&self) -> Result<Timestamp, LimiterError> {
         let mut latest_us = 0;
         for epoch in probe::take_tokens(&self.config, &self.queues).await? {

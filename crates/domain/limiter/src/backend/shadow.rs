@@ -7,10 +7,11 @@ use super::Backend;
 use crate::observe;
 use crate::{Check, Decision, LimiterError};
 
-/// Implements shadow mode: limits in this mode are checked and counted, but never deny a call.
+/// A wrapper for shadow mode, which lets you try out a limit: it is checked and counted, but never
+/// denies a call.
 ///
-/// Limits in shadow mode are checked one by one after all other limits have allowed the call. They therefore do not affect the
-/// other limits.
+/// Limits in shadow mode are checked one by one, after all other limits have allowed the call, so
+/// they cannot affect those limits.
 #[derive(Debug)]
 pub struct Shadow {
     inner: Arc<dyn Backend>,

@@ -5,9 +5,10 @@ use async_trait::async_trait;
 use super::{Backend, all_differ};
 use crate::{Check, Decision, Limit, LimiterError};
 
-/// Divides limits between two backends, for example by [`Limit::is_local`].
+/// A backend that routes each limit to one of two others, for example by [`Limit::is_local`].
 ///
-/// A call with limits of both asks the second backend only if the first one allows it, so the cheaper one should be the first.
+/// If a call has limits in both, the second backend is asked only after the first has allowed it,
+/// so put the cheaper one first.
 #[derive(Debug)]
 pub struct Split {
     is_in_first: fn(&Limit) -> bool,
@@ -16,7 +17,8 @@ pub struct Split {
 }
 
 impl Split {
-    /// Joins two backends.
+    /// Routes the limits for which `is_in_first` returns `true` to `first`, and all others to
+    /// `second`.
     #[must_use]
     pub fn new(
         is_in_first: fn(&Limit) -> bool,

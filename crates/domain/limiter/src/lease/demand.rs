@@ -12,22 +12,25 @@ pub const MAX_CHUNK: u64 = (1 << 48) - 1;
 /// fewer than [`LEAST_CHUNK`] tokens would save too few calls.
 const LEAST_BURST: u64 = 4 * LEAST_CHUNK;
 
-/// Terms on which a server leases tokens.
+/// Settings that decide when a server leases tokens, and how many.
 #[derive(Clone, Debug)]
 pub struct Terms {
     /// Number of servers that share a limit.
     pub servers: ServerCount,
-    /// Time for which a lease should last, at the recent rate of this server.
+    /// Time that one lease should cover. With one second, a server that has been spending 300
+    /// tokens a second asks for 300.
     pub horizon: Duration,
     /// Lifetime of a lease.
     pub lifetime: Duration,
-    /// Shortest time after a refusal before the next request.
+    /// Minimum wait before asking the store again after it has refused a lease, unless the tokens
+    /// are due sooner.
     pub pause: Duration,
 }
 
 impl Terms {
-    /// Whether the buckets of a limit are large enough for leases, and can have two leases for each server. A quota has none,
-    /// because a lease could outlast its period.
+    /// Whether a limit can use leases. That takes a burst of at least 200 tokens per server, and at
+    /// most 32 servers, because each can hold two leases. A quota is never leased, because a lease
+    /// could outlast its period.
     #[must_use]
     pub fn lease(&self, limit: &Limit) -> bool {
         let servers = self.servers.get().get();
@@ -43,10 +46,12 @@ impl Terms {
         largest.min(MAX_CHUNK)
     }
 
-    /// Size of the next lease, by the recent spending of this server; `None` when it would not use up even the smallest lease.
+    /// Returns the size of the next lease, based on this server's recent spending. Returns `None`
+    /// if even the smallest lease would expire before it is used up.
     ///
-    /// When the demand is higher than the rate, the leases of all servers add up to the rate. A size by the remaining tokens
-    /// would be close to zero then.
+    /// The size does not depend on the tokens left in the bucket, because under overload those are
+    /// always close to zero. Sized by spending, the leases of all servers then add up to the
+    /// limit's rate.
     #[must_use]
     pub fn lease_size(&self, limit: &Limit, demand: &Demand, now_us: u64) -> Option<u64> {
         let spent = demand.within(self.horizon, now_us);
@@ -56,7 +61,8 @@ impl Terms {
     }
 }
 
-/// Tokens that a server spends of a bucket, measured in windows of the horizon.
+/// A measurement of how fast this server spends a bucket's tokens, in windows as long as
+/// [`Terms::horizon`].
 #[derive(Clone, Copy, Debug)]
 pub struct Demand {
     since_us: u64,
@@ -66,7 +72,7 @@ pub struct Demand {
 }
 
 impl Demand {
-    /// No demand yet.
+    /// Starts a measurement with no tokens spent.
     #[must_use]
     pub fn new(now_us: u64) -> Self {
         Self {
@@ -87,15 +93,19 @@ impl Demand {
         self.tokens = self.tokens.saturating_add(tokens);
     }
 
-    /// Whether nothing was spent for at least this time.
+    /// Whether the current window began at least `after` ago, which means that the bucket has gone
+    /// idle.
     #[must_use]
     pub fn is_over(&self, after: Duration, now_us: u64) -> bool {
         // The first token after a window starts the next one, so an old window had none since.
         now_us.saturating_sub(self.since_us) >= micros(after)
     }
 
-    /// Tokens spent per horizon: those of the previous window, or of the current one if they are more. The current window counts
-    /// as at least a quarter of the horizon, so that a first call does not look like a flood.
+    /// Estimates the tokens spent per `horizon`, from the previous window or the current one,
+    /// whichever is higher.
+    ///
+    /// The current window counts as at least a quarter of the horizon, so that a first call does
+    /// not look like a flood.
     #[must_use]
     pub fn within(&self, horizon: Duration, now_us: u64) -> u64 {
         let elapsed = now_us.saturating_sub(self.since_us);

@@ -2,8 +2,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::MAX_CHUNK;
 
-/// Tokens of the lease that a server spends now. Threads share them: a check costs one atomic exchange and one look at
-/// the clock. Aligned to separate cache lines, so that keys do not slow each other.
+/// The tokens of a server's current lease, shared by all threads.
+///
+/// A check costs one atomic exchange and one read of the clock. Each value has its own cache line,
+/// so that different keys do not slow each other down.
 #[derive(Debug, Default)]
 #[repr(align(128))]
 pub struct LeasedTokens {
@@ -23,11 +25,11 @@ pub struct LeasedTokens {
 pub enum TakeResult {
     /// The tokens were taken.
     Taken {
-        /// Needed to return them.
+        /// Proof for [`LeasedTokens::put_back`].
         ticket: Ticket,
         /// Remaining tokens of the lease.
         left: u64,
-        /// Whether the next lease is due. Only one thread gets `true`.
+        /// Whether it is time to request the next lease. Only one thread gets `true`.
         is_low: bool,
     },
     /// Too few tokens, or the lease has expired.
@@ -43,7 +45,7 @@ pub struct Ticket {
 }
 
 impl Ticket {
-    /// End of their lease.
+    /// Time at which the lease that they came from expires.
     #[must_use]
     pub fn ends_us(self) -> u64 {
         self.ends_us
@@ -60,8 +62,9 @@ fn parts(state: u64) -> (u64, u64) {
 impl LeasedTokens {
     /// Takes a cost of 1 or more if the lease has enough tokens and has not expired.
     ///
-    /// The clock is read after the tokens were taken. A process that was suspended in between finds an expired lease, and the
-    /// tokens are lost. A process that is suspended later acts late on a valid decision, as after any check.
+    /// The clock is read only after the tokens are taken, so a process that is paused during the
+    /// call cannot spend an expired lease. If the lease has expired by then, the tokens are lost. A
+    /// later pause only delays a decision that was valid, as with any other check.
     pub fn take(&self, cost: u64, now_us: impl FnOnce() -> u64) -> TakeResult {
         let mut seen = self.state.load(Ordering::Acquire);
         let (number, left, ends_us) = loop {
@@ -96,7 +99,8 @@ impl LeasedTokens {
         }
     }
 
-    /// Returns tokens. `false` when another lease is current; the tokens count as spent then.
+    /// Puts taken tokens back. Returns `false` if their lease has been replaced, in which case they
+    /// count as spent.
     pub fn put_back(&self, ticket: Ticket) -> bool {
         let mut seen = self.state.load(Ordering::Acquire);
         loop {
@@ -145,7 +149,7 @@ impl LeasedTokens {
         self.state.store(state, Ordering::SeqCst);
     }
 
-    /// Number of checks since the last call.
+    /// Returns the number of checks since this method was last called, and resets it.
     pub fn take_check_count(&self) -> u64 {
         self.checks.swap(0, Ordering::Relaxed)
     }

@@ -39,10 +39,10 @@ impl LendingBucket {
         }
     }
 
-    /// Advances the bucket to a moment and to the current shape of its limit.
+    /// Refills the bucket up to `now_us`, and converts it to `shape` if its limit has changed.
     ///
-    /// Each expired lease is removed at its own end. Otherwise the bucket would also fill for the time in which the lease left
-    /// no room.
+    /// Expired leases are removed at the times when they expired. Removing them all up front would
+    /// let the bucket refill while they still capped it.
     pub fn advance(&mut self, shape: Shape, now_us: u64) {
         let ended = self.leases.partition_point(|lease| lease.ends_us <= now_us);
         for lease in self.leases.drain(..ended) {
@@ -67,7 +67,8 @@ impl LendingBucket {
         true
     }
 
-    /// Applies each change of the limit at the moment at which it was made. Returns whether the bucket has changed.
+    /// Catches up on the limit's changes since the bucket was last used, each as of the time when
+    /// it was made. Returns whether the bucket has changed.
     pub fn follow(&mut self, shape: Shape, origin: &Origin, start: Start, now_us: u64) -> bool {
         let missed = origin.missed(self.shape != shape, start, self.bucket.content().1, now_us);
         let mut has_changed = false;
@@ -78,14 +79,14 @@ impl LendingBucket {
         has_changed
     }
 
-    /// Level for a cost, which is not taken.
+    /// Tests whether the bucket has `cost` tokens, without taking them.
     pub fn peek(&mut self, shape: Shape, now_us: u64, cost: u64) -> Level {
         self.advance(shape, now_us);
         let asked = self.bucket.peek(shape, now_us, cost);
         self.with_wait(now_us, cost, asked)
     }
 
-    /// Takes a cost if the bucket holds it.
+    /// Takes `cost` tokens if the bucket has that many.
     pub fn take(&mut self, shape: Shape, now_us: u64, cost: u64) -> Level {
         self.advance(shape, now_us);
         let asked = self.bucket.take(shape, now_us, cost);
@@ -154,7 +155,8 @@ impl LendingBucket {
 
     /// Settles a lease: its unspent tokens return to the bucket. Unknown and expired leases return nothing.
     ///
-    /// The bucket keeps its shape, because the lease may be older than a change of the limit.
+    /// It takes no [`Shape`], because the caller's may be outdated if the limit changed during the
+    /// lease.
     pub fn settle(&mut self, now_us: u64, id: LeaseId, unspent: u64) {
         self.advance(self.shape, now_us);
         if let Some(place) = self.leases.iter().position(|lease| lease.id == id) {
@@ -205,7 +207,7 @@ const LEASE_BYTES: usize = 32;
 /// A debt is the identity of a first lease without tokens, so that a bucket without debt needs no field for it.
 #[cfg(feature = "store")]
 impl LendingBucket {
-    /// Content for a store.
+    /// Serializes the bucket and its leases for storage.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let shape = self.shape;
@@ -270,7 +272,7 @@ impl LendingBucket {
         })
     }
 
-    /// The moment from which the bucket is full if it is not used.
+    /// Time at which the bucket will be full if no more tokens are taken.
     #[must_use]
     pub fn full_at_us(&self) -> u64 {
         let mut bucket = self.bucket;

@@ -57,7 +57,7 @@ struct Refusal {
     until_us: u64,
 }
 
-/// A request for a lease that must be sent.
+/// A lease request that the caller must send to the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Order {
     /// Identity of the lease.
@@ -73,11 +73,11 @@ pub struct Order {
 /// Next step for a cost that the current lease cannot cover.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Take the tokens from the next lease, which is now current.
+    /// Take the tokens again, because the current lease now has enough.
     Take,
     /// Request a lease.
     Lend(Order),
-    /// Check the bucket in the store.
+    /// Send the check to the store, without a lease.
     Central,
     /// Deny, because the store is known to have too few tokens.
     Denied {
@@ -89,7 +89,7 @@ pub enum Step {
 }
 
 impl LeaseManager {
-    /// No leases.
+    /// Creates a manager without leases.
     #[must_use]
     pub fn new(now_us: u64) -> Self {
         Self {
@@ -102,7 +102,8 @@ impl LeaseManager {
         }
     }
 
-    /// Decides the next step for a cost that the current lease cannot cover. A new lease gets the `id`.
+    /// Decides what to do about a cost that the current lease cannot cover. If that is to request a
+    /// new lease, it gets this `id`.
     pub fn step(
         &mut self,
         leased: &LeasedTokens,
@@ -151,7 +152,9 @@ impl LeaseManager {
         is_there
     }
 
-    /// A request for the next lease before the current one is used up; `None` if the demand is too low for a lease.
+    /// Returns a request for the next lease, to send before the current one runs out. Returns
+    /// `None` if there is a next lease already, the store has just refused one, or demand is too
+    /// low.
     pub fn order_ahead(
         &mut self,
         leased: &LeasedTokens,
@@ -204,7 +207,7 @@ impl LeaseManager {
         }
     }
 
-    /// Handles a granted lease. It waits while the current one has tokens left.
+    /// Records a granted lease. It becomes current at once, or after the current lease has run out.
     pub fn granted(
         &mut self,
         leased: &LeasedTokens,
@@ -230,7 +233,8 @@ impl LeaseManager {
         }
     }
 
-    /// Handles a refused lease or a denied check of `asked` tokens, for a call with a `cost`.
+    /// Records that the store has refused a lease or a check of `asked` tokens. `cost` is that of
+    /// the call that needed them.
     pub fn refused(
         &mut self,
         terms: &Terms,
@@ -253,7 +257,8 @@ impl LeaseManager {
         });
     }
 
-    /// Schedules settlements again that got no response. Each counts once in the store.
+    /// Queues settlements for another attempt after they got no response. The store applies each at
+    /// most once, so repeating them is safe.
     pub fn retry_settling(&mut self, terms: &Terms, settled: Vec<Settled>, now_us: u64) {
         let ends_us = now_us.saturating_add(super::micros(terms.lifetime));
         for settled in settled {
@@ -261,7 +266,8 @@ impl LeaseManager {
         }
     }
 
-    /// Handles tokens that the store took or got back. Earlier refusals no longer hold.
+    /// Records that the store has taken or refunded tokens directly, and forgets any earlier
+    /// refusal.
     pub fn admitted(&mut self, terms: &Terms, cost: u64, now_us: u64) {
         self.refusal = None;
         self.demand.add(terms.horizon, now_us, cost);
@@ -322,7 +328,8 @@ impl LeaseManager {
             && self.demand.is_over(2 * terms.lifetime, now_us)
     }
 
-    /// Whether the bucket has a lease or enough demand for one. Calls to the store must then run one after the other.
+    /// Whether the bucket has leases, is asking for one, or is busy enough to need one. If so, its
+    /// calls to the store must run one at a time.
     #[must_use]
     pub fn is_leased(&self, terms: &Terms, limit: &Limit, now_us: u64) -> bool {
         self.ends_us().is_some()
@@ -331,7 +338,8 @@ impl LeaseManager {
             || terms.lease_size(limit, &self.demand, now_us).is_some()
     }
 
-    /// A denial that needs no request, because of an earlier refusal.
+    /// Returns a denial if a recent refusal shows that the store cannot cover `cost`, which saves a
+    /// request.
     #[must_use]
     pub fn known_denial(
         &mut self,

@@ -3,14 +3,14 @@ use std::time::Duration;
 use super::{Limit, Receipt};
 use crate::LimiterError;
 
-/// Longest key, in bytes.
+/// Maximum length of a bucket key, in bytes.
 pub const MAX_KEY: usize = 256;
 /// Time for which a backend remembers the id of a postpaid cost or a refund; see [`Check::with_id`].
 pub const RETRY_WINDOW: Duration = Duration::from_mins(15);
 /// Postpaid cost that leaves every bucket with its largest debt. Its refund is a reset.
 pub(crate) const MAX_COST: u64 = 1 << 53;
 
-/// A check whether one bucket of a limit has `cost` tokens.
+/// A request to take `cost` tokens from one key's bucket of a limit.
 #[derive(Clone, Copy, Debug)]
 pub struct Check<'a> {
     limit: &'a Limit,
@@ -45,7 +45,10 @@ impl<'a> Check<'a> {
         })
     }
 
-    /// Reports a cost that has already arisen, also one above the burst. [`Limiter::check`](crate::Limiter::check) passes it to
+    /// Creates a check for work that is already done, such as the bytes of a sent response.
+    ///
+    /// The cost may exceed the burst, and can take the bucket below zero.
+    /// [`Limiter::check`](crate::Limiter::check) passes it to
     /// [`Backend::charge`](crate::backend::Backend::charge).
     ///
     /// # Errors
@@ -58,7 +61,11 @@ impl<'a> Check<'a> {
         })
     }
 
-    /// Creates the refund that resets a bucket: it forgives the debt, and also fills a bucket that is empty after a loss.
+    /// Creates a check that refills a bucket completely when it is passed to
+    /// [`Limiter::refund`](crate::Limiter::refund).
+    ///
+    /// That clears any debt. It also works on a bucket that is empty because the backend has lost
+    /// its data.
     ///
     /// # Errors
     /// [`LimiterError::InvalidKey`] when the key is empty or too long.
@@ -66,8 +73,8 @@ impl<'a> Check<'a> {
         Self::postpaid(limit, key, MAX_COST)
     }
 
-    /// Makes a postpaid cost or a refund safe to retry: the limit applies one cost for each id within [`RETRY_WINDOW`]. Other checks
-    /// ignore the id.
+    /// Makes a postpaid cost or a refund safe to retry. Within [`RETRY_WINDOW`], a limit applies
+    /// each id only once. Ordinary checks ignore the id.
     ///
     /// # Errors
     /// [`LimiterError::InvalidKey`] when the id is empty or longer than a key.
@@ -79,7 +86,8 @@ impl<'a> Check<'a> {
     /// Asks the database to record the tokens that this check takes, so that they can be given back. [`Decision::has_receipt`] says
     /// whether it did. Postpaid costs and other backends get no receipt.
     ///
-    /// The [refund](crate::Limiter::return_tokens) of a check with a receipt returns the recorded tokens instead of its cost.
+    /// [`Limiter::return_tokens`](crate::Limiter::return_tokens) then gives back exactly the
+    /// recorded tokens.
     ///
     /// [`Decision::has_receipt`]: crate::Decision::has_receipt
     #[must_use]
@@ -93,7 +101,7 @@ impl<'a> Check<'a> {
         self.receipt
     }
 
-    /// Id of the cost. A cost of 0 has none, because it changes nothing.
+    /// The id from [`Check::with_id`]. It is `None` for a cost of 0, which is always safe to retry.
     #[must_use]
     pub fn id(&self) -> Option<&'a str> {
         self.id.filter(|_| self.cost > 0)

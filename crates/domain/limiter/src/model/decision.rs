@@ -3,31 +3,35 @@ use std::time::Duration;
 use super::{Check, Limit};
 use crate::bucket::Level;
 
-/// Decision of a limit on a call.
+/// One limit's answer to a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Decision {
-    /// Whether the tokens were taken. Of several limits in one call, all take their tokens or none does.
+    /// Whether the call is allowed. If it has several limits, either all of them allow it or none
+    /// does.
     pub allowed: bool,
     /// Tokens of a full bucket.
     pub burst: u64,
     /// Remaining whole tokens.
     pub remaining: u64,
-    /// Tokens below zero, rounded up.
+    /// Number of tokens by which the bucket is below zero, rounded up.
     pub debt: u64,
     /// Time until the next attempt can succeed; zero when this limit did not deny the call.
     pub retry_after: Duration,
     /// Time until the bucket is full. For a quota, it is the time until the period ends.
     pub reset_after: Duration,
-    /// Largest number of tokens that the backend could currently admit beyond the limit. Zero is exact. It does not include tokens
-    /// that a database lost in a failover to an asynchronous standby, or that servers admitted in an outage before it ended.
-    /// It includes the debt from postpaid costs.
+    /// The most tokens that the backend could currently admit beyond the limit; 0 if it enforces
+    /// the limit exactly.
+    ///
+    /// This includes the debt from postpaid costs. It does not include tokens that a database lost
+    /// in a failover to an asynchronous standby, or the excess from an outage that has already
+    /// ended.
     pub bound: u64,
     /// Whether the store has recorded the check's [receipt](Check::with_receipt).
     pub has_receipt: bool,
 }
 
 impl Decision {
-    /// Decision on a bucket with this level.
+    /// Creates a decision from the state of a bucket.
     #[must_use]
     pub fn new(limit: &Limit, level: Level, allowed: bool, bound: u64) -> Self {
         Self {

@@ -41,8 +41,10 @@ impl FromStr for LimitName {
     }
 }
 
-/// A limit. For every key, and between any two moments, it admits at most `burst` tokens and those that `rate` adds. With a
-/// [`Quota`], it instead admits `burst` tokens in each day or month.
+/// A rate limit, with a separate token bucket for each key.
+///
+/// In any time window, a key gets at most `burst` tokens plus those that `rate` adds in that
+/// window. With a [`Quota`], it instead gets `burst` tokens in each day or month.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limit {
     name: LimitName,
@@ -59,27 +61,30 @@ pub struct Limit {
     quota: Option<Quota>,
 }
 
-/// Behavior of a limit while its buckets cannot be reached.
+/// What a limit does while its backend is unavailable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Fallback {
-    /// Denies all calls. The limit is kept.
+    /// Rejects all calls, so the limit is never exceeded.
     #[default]
     Deny,
     /// Allows all calls. There is no limit during the outage.
     Allow,
-    /// Each server admits its share: rate and burst divided by the number of servers. During the outage, disconnected
-    /// servers admit up to `rate × time` tokens beyond the limit.
+    /// Each server enforces its share of the limit in memory: the rate and burst divided by the
+    /// number of servers.
+    ///
+    /// Other servers may still reach the backend, so an outage can admit up to `rate × duration`
+    /// tokens beyond the limit.
     Share {
         /// Number of servers; `None` for the current [`ServerCount`](crate::ServerCount).
         servers: Option<NonZeroU16>,
     },
 }
 
-/// Largest number of parts of a bucket.
+/// Largest number of parts into which [`Limit::in_parts`] can divide a bucket.
 pub const MAX_PARTS: u16 = 64;
 
 impl Limit {
-    /// A limit of whole tokens.
+    /// Creates a limit whose buckets hold up to `burst` tokens and refill at `rate`.
     ///
     /// # Errors
     /// [`InvalidLimit`] when a value is out of bounds.
@@ -99,31 +104,34 @@ impl Limit {
         })
     }
 
-    /// The same limit as a quota, which admits its burst once in each period. Use [`Quota::bucket_rate`] as its rate.
+    /// Turns the limit into a quota, which allows `burst` tokens in each day or month. Create the
+    /// limit with the rate from [`Quota::bucket_rate`].
     ///
-    /// Only the database keeps a quota, so it is always [durable](Limit::kept_durably). Other backends, and the shares of a
-    /// [`Fallback`], enforce the rate and the burst as a token bucket.
+    /// Only the database backend supports quotas, so a quota is always
+    /// [durable](Limit::kept_durably). Other backends, and a [`Fallback`] during an outage, treat
+    /// it as an ordinary token bucket with that rate and burst.
     #[must_use]
     pub fn with_quota(mut self, quota: Option<Quota>) -> Self {
         self.quota = quota;
         self
     }
 
-    /// The same limit with another [`Fallback`].
+    /// Sets what the limit does while its backend is unavailable.
     #[must_use]
     pub fn with_fallback(mut self, fallback: Fallback) -> Self {
         self.fallback = fallback;
         self
     }
 
-    /// The same limit with another content of unused buckets.
+    /// Sets how many tokens a bucket has before its first use.
     #[must_use]
     pub fn with_initial(mut self, initial: Initial) -> Self {
         self.origin.initial = initial;
         self
     }
 
-    /// The same limit with its history. Without one, a backend assumes that tokens were spent before its start.
+    /// Sets when the limit was created and changed. Without a history, a backend that can lose its
+    /// data must assume that the buckets were empty when it started.
     #[must_use]
     pub fn with_history(mut self, history: Option<LimitHistory>) -> Self {
         self.origin.history = history.map(Arc::new);
@@ -137,9 +145,11 @@ impl Limit {
         self
     }
 
-    /// A second limit for those calls that must not fail open; `None` unless this one has [`Initial::Full`].
+    /// Returns a stricter copy of a limit with [`Initial::Full`], or `None` for any other limit.
     ///
-    /// It has its own buckets, which are empty after a loss. If it only gets calls that this limit has admitted, it denies no others.
+    /// Check it in addition for calls that must stay limited even after the backend has lost its
+    /// data, such as attempts to guess an API key. The copy has its own buckets, which are empty
+    /// after such a loss. At other times, it allows every call that this limit has allowed.
     #[must_use]
     pub fn strict_companion(&self) -> Option<Self> {
         let strict = || self.clone().with_initial(Initial::Auto);
@@ -186,35 +196,38 @@ impl Limit {
         &self.namespace
     }
 
-    /// The same limit in shadow mode: it decides and counts, and never denies.
+    /// Turns shadow mode on or off. In shadow mode, the limit is checked and counted, but never
+    /// denies a call.
     #[must_use]
     pub fn in_shadow(mut self, shadow: bool) -> Self {
         self.shadow = shadow;
         self
     }
 
-    /// The same limit with separate buckets on each server if `is_local`. N servers then admit N times as much. Only
-    /// [`Split`](crate::backend::Split) uses this setting.
+    /// Sets whether each server keeps its own buckets, so that N servers admit N times the limit.
+    /// Only [`Split`](crate::backend::Split) uses this setting.
     #[must_use]
     pub fn kept_locally(mut self, is_local: bool) -> Self {
         self.is_local = is_local;
         self
     }
 
-    /// The same limit with its buckets in the database if `is_durable`, wherever other limits keep theirs. Such a limit is never
-    /// local. Only [`Split`](crate::backend::Split) uses this setting.
+    /// Sets whether the buckets belong in the database, even if other limits use another backend. A
+    /// durable limit is never local. Only [`Split`](crate::backend::Split) uses this setting.
     #[must_use]
     pub fn kept_durably(mut self, is_durable: bool) -> Self {
         self.is_durable = is_durable;
         self
     }
 
-    /// The same limit with each bucket divided into `parts`, which a Redis Cluster keeps on different nodes. This distributes
-    /// the load of a hot key. A cost must fit into one part, and a divided bucket admits slightly less than its rate. Other
-    /// backends ignore the parts.
+    /// Divides each bucket into `parts`, so that a Redis Cluster can spread the load of a hot key
+    /// over several nodes. Other backends ignore this.
+    ///
+    /// A call's cost must fit into a single part, and a divided bucket admits slightly less than
+    /// its rate.
     ///
     /// # Errors
-    /// [`InvalidLimit::Parts`] when there are none, more than [`MAX_PARTS`], or more than tokens in the burst.
+    /// [`InvalidLimit::Parts`] when `parts` is 0, or exceeds [`MAX_PARTS`] or the burst.
     pub fn in_parts(mut self, parts: u16) -> Result<Self, InvalidLimit> {
         let parts = NonZeroU16::new(parts).ok_or(InvalidLimit::Parts)?;
         if parts.get() > MAX_PARTS || u64::from(parts.get()) > self.burst() {
@@ -224,13 +237,16 @@ impl Limit {
         Ok(self)
     }
 
-    /// The limit of one part. The parts add up to the rate and the burst. `None` when a part's rate or burst is out of bounds.
+    /// Returns the limit of one [part](Limit::in_parts), counted from 0. The rates and bursts of
+    /// all parts add up to those of this limit. Returns `None` if the part's rate or burst would be
+    /// out of bounds.
     #[must_use]
     pub fn part(&self, part: u16) -> Option<Self> {
         self.divided(self.parts, part)
     }
 
-    /// One of `by` equal shares of the limit. The first shares have the remainder of the burst.
+    /// Divides the limit into `by` shares, and returns share number `which`, counted from 0. The
+    /// first shares get the remainder, so a burst of 10 divided by 3 gives 4, 3 and 3.
     #[must_use]
     pub fn divided(&self, by: NonZeroU16, which: u16) -> Option<Self> {
         let by = u64::from(by.get());
@@ -251,20 +267,21 @@ impl Limit {
         &self.name
     }
 
-    /// Rate at which tokens return.
+    /// Rate at which the buckets refill.
     #[must_use]
     pub fn rate(&self) -> Rate {
         self.rate
     }
 
-    /// Rate to report to clients. A quota's own rate can be rounded.
+    /// Rate to report to clients. It differs from [`Limit::rate`] only for a quota, whose bucket
+    /// rate may be rounded down.
     #[must_use]
     pub fn nominal_rate(&self) -> Rate {
         let quota = self.quota.as_ref();
         quota.map_or(self.rate, |quota| quota.nominal_rate(self.burst()))
     }
 
-    /// Its calendar, if it is a quota.
+    /// Its period and time zone, if it is a quota.
     #[must_use]
     pub fn quota(&self) -> Option<&Quota> {
         self.quota.as_ref()
@@ -324,7 +341,7 @@ impl Limit {
         self.parts.get()
     }
 
-    /// Constants of its buckets.
+    /// Its rate and burst in the integer units of its buckets.
     #[must_use]
     pub fn shape(&self) -> Shape {
         self.shape

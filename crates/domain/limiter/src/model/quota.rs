@@ -15,8 +15,8 @@ pub enum Period {
     Month,
 }
 
-/// The calendar of a limit that allows its burst once in each period, instead of refilling at a rate; see
-/// [`Limit::with_quota`](crate::Limit::with_quota).
+/// The period and time zone of a limit such as "10,000 calls a month", which resets at the start of
+/// each period instead of refilling gradually; see [`Limit::with_quota`](crate::Limit::with_quota).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Quota {
     period: Period,
@@ -24,7 +24,8 @@ pub struct Quota {
 }
 
 impl Quota {
-    /// Creates the periods of an IANA time zone, such as `Europe/Berlin`. The rules of all zones are compiled in.
+    /// Creates a quota whose periods begin at midnight in an IANA time zone, such as
+    /// `Europe/Berlin`. The rules of all zones are compiled in.
     ///
     /// # Errors
     /// [`InvalidLimit::TimeZone`] when there is no such zone.
@@ -47,7 +48,7 @@ impl Quota {
         self.zone.iana_name().unwrap_or_default()
     }
 
-    /// Returns the rate of `tokens` in 24 hours or 30 days.
+    /// Returns a rate of `tokens` per period, counting a day as 24 hours and a month as 30 days.
     #[must_use]
     pub fn nominal_rate(&self, tokens: u64) -> Rate {
         let days = match self.period {
@@ -57,9 +58,11 @@ impl Quota {
         Rate::new(tokens, Duration::from_hours(24 * days))
     }
 
-    /// Returns the rate of the token bucket that stands in for a quota of `tokens` outside of the database.
+    /// Returns the token bucket rate that approximates a quota of `tokens`, for backends other than
+    /// the database.
     ///
-    /// A bucket cannot keep a rate such as 10,007 a month exact, so the last digits become zeros until it can.
+    /// A bucket cannot represent a rate such as 10,007 a month exactly, so the last digits are
+    /// rounded down to zeros until it can.
     #[must_use]
     pub fn bucket_rate(&self, tokens: u64) -> Rate {
         let steps = std::iter::successors(Some(1_u64), |step| step.checked_mul(10));

@@ -27,7 +27,7 @@ impl Rate {
         self.tokens
     }
 
-    /// Tokens that the rate gives in a time, rounded up.
+    /// Returns the tokens that this rate adds in `time`, rounded up.
     #[must_use]
     pub fn given_in(self, time: Duration) -> u64 {
         let given = u128::from(self.tokens) * time.as_micros();

@@ -7,8 +7,12 @@ use crate::lease::{LeaseRecord, LendingBucket, micros};
 use crate::model::MAX_COST;
 use crate::{Quota, RECEIPT_LIFETIME, Start};
 
-/// Buckets of a store that remembers every spent token, loaded for some operations. A missing bucket is a copy of its overflow
-/// bucket, or else full. The bucket of a quota is a [`Usage`], which follows the same rules.
+/// An in-memory copy of some rows of a database, on which a batch of operations is performed before
+/// the changes are written back.
+///
+/// A database never forgets a spent token, so a bucket without a row normally starts full. If its
+/// key has been sharing an overflow bucket, it starts as a copy of that one. A quota has a
+/// [`Usage`] instead of a bucket, and follows the same rules.
 #[derive(Clone, Debug, Default)]
 pub struct DurableBuckets {
     loaded: BTreeMap<String, Row>,
@@ -24,7 +28,8 @@ pub struct DurableBuckets {
 const EPOCH: &str = "durable";
 
 impl DurableBuckets {
-    /// The [rows](BucketRef::rows) that the store has, by key.
+    /// Starts from those of the operations' [rows](BucketRef::rows) that exist in the store, by
+    /// key.
     #[must_use]
     pub fn new(loaded: BTreeMap<String, Row>) -> Self {
         Self {
@@ -33,7 +38,8 @@ impl DurableBuckets {
         }
     }
 
-    /// Bounds the number of new buckets for each name before the colon of a key. Further keys share overflow buckets.
+    /// Sets how many more buckets each limit may create. `room` is indexed by the part of a store
+    /// key before its colon. Any further keys share overflow buckets.
     #[must_use]
     pub fn with_room(self, room: BTreeMap<String, usize>) -> Self {
         Self { room, ..self }
@@ -51,12 +57,13 @@ impl DurableBuckets {
         &self.created
     }
 
-    /// Other buckets that the store did not have. The changes are invalid if another server has created one of them.
+    /// Keys that had no row and did not get one. If another server has created one of these rows in
+    /// the meantime, the changes must not be stored.
     pub fn assumed_missing(&self) -> impl Iterator<Item = &String> {
         self.assumed_missing.difference(&self.created)
     }
 
-    /// Whether there is room for the markers and receipts that an operation would create.
+    /// Whether there is room for the retry markers and receipts that an operation would create.
     #[must_use]
     pub fn may_perform(&self, operation: &Operation) -> bool {
         let records = operation.buckets().flat_map(|bucket| match operation {

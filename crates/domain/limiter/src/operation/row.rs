@@ -1,10 +1,10 @@
 use super::Usage;
 use crate::lease::LendingBucket;
 
-/// Content of a row in a store that remembers every spent token.
+/// A row of the database backend.
 #[derive(Clone, Debug)]
 pub enum Row {
-    /// A token bucket, or the marker of a cost with an id.
+    /// A token bucket, or the marker that keeps a cost with an id from being applied twice.
     Bucket(LendingBucket),
     /// What a key has used of a quota.
     Usage(Usage),
@@ -40,7 +40,7 @@ mod stored {
     /// The form in which a store keeps it. Like a bucket, the other kinds have five little-endian numbers of 8 bytes. The first one is
     /// zero, which no bucket has, and the second one is the kind.
     impl Row {
-        /// Content for a store.
+        /// Serializes the row for storage.
         #[must_use]
         pub fn to_bytes(&self) -> Vec<u8> {
             let numbers = match self {
@@ -77,7 +77,7 @@ mod stored {
             }
         }
 
-        /// The moment from which the row no longer counts against the bound of its limit.
+        /// Time from which the row no longer counts toward its limit's maximum number of buckets.
         #[must_use]
         pub fn used_until_us(&self) -> u64 {
             match self {

@@ -6,7 +6,8 @@ use crate::model::MAX_COST;
 
 /// Tokens that one key of a quota has used in its latest period.
 ///
-/// It stores what was used instead of what is left, so it stays true when the quota's number changes.
+/// It stores the used tokens and not the remaining ones, so it stays correct if the quota is raised
+/// or lowered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Usage {
     pub(super) used: u64,

@@ -17,7 +17,8 @@ use crate::{Check, Limit, LimitName, Rate};
 /// Largest number of overrides of all limits. Every server keeps them in memory.
 pub const MAX_OVERRIDES: i64 = 10_000;
 
-/// Rate and burst of one key.
+/// A rate and burst that replace those of a limit for one key, such as a customer with a larger
+/// plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Override {
     /// Name of the limit, with the rate and burst of the key. The other settings are those of the overridden limit.
@@ -58,12 +59,15 @@ impl Registry {
         Ok(list.await?.into_iter().flatten().collect())
     }
 
-    /// Gives a key of a limit the rate and burst of `by`, or with `None` those of the limit again. The key keeps its debt, or the
-    /// tokens that fit. The change reaches other servers like [`Registry::put`]. `if_changed` is as for
+    /// Overrides a limit for one key with the rate and burst of `by`. `None` removes the override.
+    ///
+    /// The key's bucket keeps its debt, or as many tokens as fit into the new burst. Other servers
+    /// learn of the change as after [`Registry::put`]. For `if_changed`, see
     /// [`Edit::if_changed`](super::Edit::if_changed).
     ///
     /// # Errors
-    /// [`RegistryError::NotFound`], [`RegistryError::TooManyOverrides`], and errors of the database, also for an invalid key.
+    /// [`RegistryError::NotFound`], [`RegistryError::TooManyOverrides`], and database errors. An
+    /// invalid key is reported as a database error.
     pub async fn set_override(
         &self,
         name: &LimitName,

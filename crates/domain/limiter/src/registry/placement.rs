@@ -11,7 +11,10 @@ use crate::Limit;
 /// A limit of the [`Limiter`](crate::Limiter), with its placement.
 pub type Placed = (Arc<Limit>, String);
 
-/// How a server applies the limits that have a placement.
+/// How a server applies stored limits to its own requests.
+///
+/// Such a limit has a *placement*, which says which requests it covers. Only the server knows its
+/// routes and callers, so the registry stores the placement as opaque text.
 pub struct Placing {
     /// Largest number of stored limits with a placement.
     pub max: usize,

@@ -9,12 +9,14 @@ use crate::backend::{DRIFT, MAX_LIFETIME};
 /// Configuration of [`Redis`](super::Redis).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RedisConfig {
-    /// Address.
+    /// Address of the Redis server, the Sentinels or the cluster.
     pub place: RedisAddress,
-    /// Prefix of all keys: 1 to 64 bytes without braces. Servers that share limits need the same prefix.
+    /// Prefix of all Redis keys: 1 to 64 bytes without braces. Servers that share limits need the
+    /// same prefix.
     pub prefix: String,
-    /// Number of hash tags for the buckets of a cluster, 1 or more. Each has its own epoch. Servers that share limits need the same
-    /// number. Without a cluster there is one hash tag.
+    /// Number of hash tags over which the buckets are spread in a Redis Cluster, 1 or more. Each
+    /// tag has its own epoch. Servers that share limits need the same number. It is ignored without
+    /// a cluster.
     pub tags: u16,
     /// Number of concurrent script runs, 1 or more. Without a cluster, each has its own connection.
     pub connections: usize,
@@ -22,23 +24,29 @@ pub struct RedisConfig {
     pub queue: usize,
     /// Largest number of calls in one script run, 1 or more.
     pub batch: usize,
-    /// Time limit for a response. After it, a call fails with [`LimiterError::Unavailable`], and tokens that it took count as spent.
+    /// Timeout for a response. The call then fails with [`LimiterError::Unavailable`], and any
+    /// tokens that it may have taken count as spent.
     pub reply_within: Duration,
     /// Time limit for connecting.
     pub connect_within: Duration,
     /// Interval at which the settings of Redis are read and a check is tried.
     pub probe_every: Duration,
-    /// Time for which buckets stay empty after a promotion or a restart. It must be longer than the old primary can still admit
-    /// calls. `None` if a promotion starts no epoch, because every replica has all data (see `acknowledged_by`). Servers that share
-    /// limits need the same value.
+    /// Time for which all buckets stay empty after a replica is promoted or Redis restarts. Servers
+    /// that share limits need the same value.
+    ///
+    /// It must outlast the time in which the old primary can still admit calls; see
+    /// [`RedisConfig::needed_quarantine`]. With `None`, a promotion keeps the buckets, which is
+    /// safe if every replica confirms each write (see `acknowledged_by`).
     pub quarantine: Option<Duration>,
-    /// Number of replicas that must confirm a debit before the response (`WAIT`).
+    /// Number of replicas that must confirm the taken tokens before a call is answered, using
+    /// `WAIT`.
     pub acknowledged_by: u32,
     /// Largest difference between the clocks of the old and the new primary.
     pub clock_error: Duration,
     /// Longest lifetime of leases; zero without leases.
     pub longest_lease: Duration,
-    /// Assumed time with two primaries, for the stated bound, if no setting limits it.
+    /// Time for which the old and the new primary are assumed to both accept writes, if no Redis
+    /// setting limits it. It only affects the reported [`Decision::bound`](crate::Decision::bound).
     pub assumed_overlap: Duration,
 }
 
@@ -50,7 +58,8 @@ impl<Url: Into<String>> From<Url> for RedisConfig {
 }
 
 impl RedisConfig {
-    /// Default configuration: an epoch after every promotion and restart, and no confirmations.
+    /// Creates the default configuration, which has a quarantine after every promotion and restart,
+    /// and does not wait for replicas.
     #[must_use]
     pub fn new(place: RedisAddress) -> Self {
         Self {
@@ -71,13 +80,17 @@ impl RedisConfig {
         }
     }
 
-    /// Required quarantine if a disconnected primary stops writing within `old_primary`.
+    /// Returns the shortest safe quarantine, given that a disconnected primary stops accepting
+    /// writes within `old_primary`.
     #[must_use]
     pub fn needed_quarantine(&self, old_primary: Duration) -> Duration {
         with_drift(old_primary + self.after_last_write())
     }
 
-    /// Quarantine at the start of an epoch. With confirmations, the responses and leases of a restarted server must still expire.
+    /// Returns the quarantine that applies when Redis may have lost data.
+    ///
+    /// This is usually [`RedisConfig::quarantine`]. If that is `None` and replicas confirm each
+    /// write, a restart still needs a short one, until earlier responses and leases have expired.
     #[must_use]
     pub fn quarantine_after_loss(&self) -> Duration {
         match self.quarantine {

@@ -22,24 +22,24 @@ pub(super) const SETTINGS: &[&str] = &[
     "rdb-del-sync-files",
 ];
 
-/// Guarantee during a failover, with the current settings.
+/// What the current Redis settings guarantee during a failover.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailoverStatus {
-    /// The promise.
+    /// How far a failover can exceed a limit.
     pub promise: Promise,
-    /// Reasons why it is not exact, each with the name of a setting.
+    /// Reasons why the promise is not [`Promise::Exact`]. Each names the setting to change.
     pub remarks: Vec<String>,
     /// Whether Redis hides its settings, as managed services do. Emptying the buckets after a failover would not make the limits
     /// exact there, so they keep their tokens.
     pub is_managed: bool,
 }
 
-/// Tokens of a key that a failover can admit beyond a limit.
+/// The number of tokens by which a failover can let one key exceed its limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Promise {
-    /// None.
+    /// The limit is never exceeded.
     Exact,
-    /// One burst, and the tokens that the rate gives while two primaries accept writes.
+    /// Up to one extra burst, plus the tokens that the rate adds while two primaries accept writes.
     Twice {
         /// Longest time with two primaries; `None` if it is unlimited.
         overlap: Option<Duration>,
@@ -73,7 +73,8 @@ impl Promise {
         }
     }
 
-    /// Largest number of tokens of a bucket that a failover can admit beyond the limit. `assumed` replaces an unlimited overlap.
+    /// Returns the most tokens that a failover can let one bucket admit beyond `limit`. If nothing
+    /// bounds the time with two primaries, `assumed` is used for it.
     #[must_use]
     pub fn bound(self, limit: &Limit, assumed: Duration) -> u64 {
         match self {
