@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-/// A broken invariant.
+/// A violation of an invariant, found by an audit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Finding {
     /// The invariant.
@@ -19,44 +19,53 @@ pub struct Finding {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Breach {
-    /// `on_hand` of each location is the sum of its opening balance and its movements.
+    /// Each location's `on_hand` equals its opening balance plus the changes in its movements.
     OnHand,
-    /// The same holds for `reserved`.
+    /// Each location's `reserved` equals its opening balance plus the changes in its movements.
     Reserved,
-    /// The same holds for `confirmed`.
+    /// Each location's `confirmed` equals its opening balance plus the changes in its movements.
     Confirmed,
-    /// The same holds for a SKU's backorder limit, which deliveries lower if it is a preorder allotment.
+    /// A SKU's backorder limit equals its opening balance plus the changes in its movements,
+    /// including deliveries that lowered a preorder allotment.
     BackorderLimit,
-    /// A SKU without its own safety stock has the shop's, once that has been applied.
+    /// A SKU without its own safety stock has the shop's default, once that default has been
+    /// applied to all SKUs.
     SafetyStock,
-    /// The versions of a SKU's movements run from its opening balance to the version of its row, without a gap.
+    /// A SKU's movements have consecutive versions, from its opening balance to the current version
+    /// of its row.
     Versions,
-    /// No quantity is negative, and a SKU is short only if a reported fact has declared it.
+    /// No quantity is negative. A SKU has promised more than it can deliver only if a report, such
+    /// as a count, caused that shortage.
     Bounds,
-    /// Each promise and each confirmation in the ledger was covered at its time, by units on hand or by the backorder limit.
+    /// Whenever units were reserved or confirmed, there were enough on hand or within the backorder
+    /// limit.
     Oversold,
     /// `reserved` and `confirmed` are the sums of the unshipped units of held and confirmed reservations.
     Held,
-    /// Units are at a location that exists, and count as sellable only if it is.
+    /// Units are only at locations that exist, and count as sellable only at sellable locations.
     Location,
-    /// Each component counts the bundles that contain it. The owner of the catalog also compares the components with those of the product.
+    /// Each component's `bundle_count` is the number of bundles that contain it. The application
+    /// also checks the components against its catalog.
     Bundle,
     /// A reservation has exactly the movements that belong to its state and lines.
     Reservation,
-    /// The units of a held or confirmed reservation are counted as reserved. Otherwise it cannot be ended.
+    /// The units of a held or confirmed reservation are included in its SKUs' `reserved`. Otherwise
+    /// it could not be released or expire.
     BlockedReservation,
     /// No reservation is still held ten minutes after its expiry.
     OverdueReservation,
-    /// Units on hand belong to a product. The owner of the catalog checks this with [`Stock::rows_after`](crate::Stock::rows_after).
+    /// Every SKU with units on hand belongs to a product. This crate has no catalog, so the
+    /// application checks that with [`Stock::rows_after`](crate::Stock::rows_after).
     MissingProduct,
-    /// Every product can be read. The owner of the catalog checks this too.
+    /// Every product can be read. The application checks this, not this crate.
     UnreadableProduct,
-    /// An unshipped order holds units of each SKU that is counted. The owner of the catalog checks this too.
+    /// An unshipped order holds units for each of its SKUs whose stock is tracked. The application
+    /// checks this, not this crate.
     UncountedOrder,
 }
 
 impl Breach {
-    /// The name in the results of the audit statement.
+    /// The name by which the audit query reports this invariant.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

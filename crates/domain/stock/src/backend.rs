@@ -23,20 +23,24 @@ use crate::model::{FormerSku, LedgerEntry, MovementKind, Outcome, Reservation, S
 
 pub use crate::decide::Known;
 
-/// A database for the ledger.
+/// The storage interface behind [`Stock`](crate::Stock), implemented for SQLite and PostgreSQL.
 ///
-/// A [`Plan`] is written in one transaction, and the call returns after the commit. Rows are locked in the order of their
-/// SKUs, and after them reservations in the order of their ids. Every reservation is returned after [`Reservation::follow_renames`].
+/// An implementation writes each [`Plan`] in one transaction, and returns after the commit. To
+/// avoid deadlocks, it locks stock rows in SKU order, and then reservations in id order. It calls
+/// [`Reservation::follow_renames`] on every reservation that it returns.
 ///
-/// After [`StoreError::CommitUnknown`] the effect may exist and has to be looked up. After every other error nothing was
-/// stored: [`StoreError::Conflict`] and [`StoreError::Unavailable`] allow a retry, and [`StoreError::Duplicate`] means that
-/// another call or a lost one stored an effect with the same id or key.
+/// After [`StoreError::CommitUnknown`], the write may have succeeded, so the caller must look it
+/// up. After any other error, nothing was stored. [`StoreError::Conflict`] and
+/// [`StoreError::Unavailable`] can be retried. [`StoreError::Duplicate`] means that the reservation
+/// id or idempotency key is already stored, by another call or by an attempt whose response was
+/// lost.
 #[async_trait]
 pub trait StockStore: Send + Sync + fmt::Debug {
     /// Reads the values that a batch needs, without locks.
     async fn view(&self, batch: &Batch) -> Result<View, StoreError>;
 
-    /// Reads only the stored outcomes of a [view](StockStore::view).
+    /// Reads only the stored outcomes of the batch's idempotency keys, without the rest of the
+    /// [view](StockStore::view).
     async fn outcomes(&self, batch: &Batch) -> Result<Vec<Known>, StoreError> {
         Ok(self.view(batch).await?.known)
     }
@@ -45,8 +49,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     /// a [restocked](Plan::restocked) location is gone or has changed, or if an [uncounted](Plan::uncounted) SKU is counted by now.
     async fn apply(&self, plan: Plan) -> Result<(), StoreError>;
 
-    /// Locks the rows and reservations of a batch, decides it with [`crate::decide::decide`] and writes the plan: in the caller's
-    /// transaction, or in one of its own.
+    /// Locks a batch's rows and reservations, decides it with [`crate::decide::decide`], and writes
+    /// the plan. It uses the caller's transaction if there is one, and otherwise its own.
     async fn decide(
         &self,
         tx: Option<&mut dyn Transaction>,
@@ -64,8 +68,11 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Err(StoreError::Config("this call needs PostgreSQL".to_owned()))
     }
 
-    /// Waits for the writes that rely on these SKUs being [uncounted](Plan::uncounted), and makes later ones wait for the caller's
-    /// transaction. The default is for databases with one writer at a time.
+    /// Locks these SKUs before the caller starts to track their stock.
+    ///
+    /// It waits for writes that assume the SKUs are [uncounted](Plan::uncounted), and blocks new
+    /// ones until the caller's transaction ends. The default does nothing, which suits a database
+    /// with one writer at a time.
     async fn lock_switches(
         &self,
         _tx: &mut dyn Transaction,
@@ -79,19 +86,25 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         false
     }
 
-    /// Returns, once, how long the last decision has waited for its locks; `None` if no other server competes for its rows. The queue then
-    /// starts its next batch later, with more commands.
+    /// Returns how long the last decision waited for its row locks, and clears that value. Returns
+    /// `None` if no other server is competing for the rows.
+    ///
+    /// After a wait, the queue delays its next batch to collect more commands.
     fn take_lock_wait(&self) -> Option<Duration> {
         None
     }
 
-    /// Reserves the single line of a batch with one conditional statement, if it is counted, has units only at the default location, and
-    /// stays above the low-stock threshold. `None` means that nothing was changed, and that [`StockStore::decide`] has to decide the batch.
+    /// Tries to reserve a batch's only line with a single conditional statement.
+    ///
+    /// This fast path applies if the SKU is counted, has units only at the default location, and
+    /// stays above its low-stock threshold. `None` means that nothing was changed, and the caller
+    /// must use [`StockStore::decide`].
     async fn take(&self, _batch: &Batch) -> Result<Option<Reservation>, StoreError> {
         Ok(None)
     }
 
-    /// Returns whether a SKU is sold without counting. The default is an error.
+    /// Returns whether a SKU is sold without tracking its stock. The default implementation returns
+    /// an error.
     async fn is_uncounted(&self, _sku: &str) -> Result<bool, StoreError> {
         Err(cannot_list())
     }
@@ -108,12 +121,14 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Ok(rows)
     }
 
-    /// Reads up to `limit` rows after a SKU, in the order of their SKUs. The default is an error.
+    /// Reads up to `limit` rows that sort after a SKU, in SKU order. The default implementation
+    /// returns an error.
     async fn rows_after(&self, _sku: &str, _limit: u32) -> Result<Vec<StockRow>, StoreError> {
         Err(cannot_list())
     }
 
-    /// Reads up to `limit` movements of a SKU below a version, newest first. The default is an error.
+    /// Reads up to `limit` of a SKU's movements before a version, newest first. The default
+    /// implementation returns an error.
     async fn movements(
         &self,
         _sku: &str,
@@ -123,7 +138,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Err(cannot_list())
     }
 
-    /// Reads reservations without locks, in the caller's transaction if there is one. The default is an error.
+    /// Reads reservations without locks, in the caller's transaction if there is one. The default
+    /// implementation returns an error.
     async fn reservations(
         &self,
         _tx: Option<&mut dyn Transaction>,
@@ -132,7 +148,7 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Err(cannot_list())
     }
 
-    /// Waits for the locks of rows, and reads the rows under them.
+    /// Locks the rows of these SKUs, waiting if necessary, and reads them.
     async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError>;
 
     /// Finds the rows that another transaction has locked or may be about to add, without waiting. Fails if the database has
@@ -150,13 +166,17 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     /// that another server is ending. A reservation whose stored lines cannot be read has no lines.
     async fn due(&self, search: DueSearch) -> Result<Vec<Reservation>, StoreError>;
 
-    /// Lists up to 100 previous SKUs of the product that has a SKU now, the latest first. The default is for databases without renames.
+    /// Lists up to 100 previous SKUs of the product that currently has this SKU, the latest first.
+    /// The default suits a database without renames.
     async fn former_skus(&self, _sku: &str) -> Result<Vec<FormerSku>, StoreError> {
         Ok(Vec::new())
     }
 
-    /// Finds the time at which the last held reservation with units of this SKU expires, in the caller's transaction. If there are more than
-    /// 10,000 later reservations, it returns a later time. The default is for databases without shared transactions.
+    /// Finds when the last cart that holds units of this SKU expires, in the caller's transaction.
+    ///
+    /// It searches only the 10,000 held reservations that expire last, so with more of them the
+    /// result can be too late, but never too early. The default suits a database that cannot join a
+    /// caller's transaction.
     async fn held_until(
         &self,
         _tx: &mut dyn Transaction,
@@ -165,7 +185,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Ok(None)
     }
 
-    /// Lists the SKUs of the bundles that contain a SKU, in order. The default is an error.
+    /// Lists the SKUs of the bundles that contain a SKU, in order. The default implementation
+    /// returns an error.
     async fn bundles_of(
         &self,
         _tx: &mut dyn Transaction,
@@ -174,7 +195,7 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Err(cannot_list())
     }
 
-    /// Deletes expired outcomes of keyed requests. Returns their number.
+    /// Deletes expired idempotency keys with their outcomes, and returns how many it deleted.
     async fn prune_requests(&self) -> Result<u64, StoreError>;
 
     /// Recomputes the ledger. Returns up to `limit` broken invariants.
@@ -186,49 +207,51 @@ pub trait StockStore: Send + Sync + fmt::Debug {
 pub struct DueSearch {
     /// Largest number of reservations.
     pub limit: u32,
-    /// Expiry and id of the last reservation before the result.
+    /// Cursor: the expiry and id of the last reservation on the previous page.
     pub after: (Timestamp, Uuid),
     /// SKUs that another client has locked. Reservations with one of them are left out.
     pub except: Vec<String>,
 }
 
-/// A bounded set of reservations that an existing index finds.
+/// A query for a bounded number of reservations. Each kind is served by an existing index.
 #[derive(Clone, Debug)]
 pub enum ReservationScan {
     /// The reservations with these ids, in any order.
     Ids(Vec<Uuid>),
     /// A range of reservations by descending id.
     Newest {
-        /// The reference of all reservations in the range.
+        /// If it is set, only reservations with exactly this reference are returned.
         reference: Option<String>,
-        /// The last reservation before the range.
+        /// Cursor: the id of the last reservation on the previous page.
         after: Uuid,
         /// Largest number of reservations.
         limit: u32,
     },
-    /// A range of the reservations that a search for a reference finds, by descending id.
+    /// A page of the reservations whose reference matches a search, by descending id.
     Matching {
-        /// The text whose ASCII letters are compared without regard to case. It can be any part of a reference.
+        /// Text to find anywhere in a reference, ignoring ASCII case.
         text: String,
-        /// Number of the newest reservations, of the newest confirmed ones and of the held ones in which to look for it.
+        /// How many reservations to search for `text` in each of three groups: the newest ones, the
+        /// newest confirmed ones, and the held ones.
         window: u32,
-        /// Whole references that match at any age.
+        /// Complete references that also match outside of the `window`, however old the reservation
+        /// is.
         spellings: [String; 3],
-        /// The last reservation before the range.
+        /// Cursor: the id of the last reservation on the previous page.
         after: Uuid,
         /// Largest number of reservations.
         limit: u32,
     },
     /// A range of held reservations, by descending expiry and id.
     Held {
-        /// Expiry and id of the last reservation before the range.
+        /// Cursor: the expiry and id of the last reservation on the previous page.
         after: (Timestamp, Uuid),
         /// Largest number of reservations.
         limit: u32,
     },
     /// A range of confirmed reservations, by the time of their confirmation and their id.
     Confirmed {
-        /// Time and id of the last reservation before the range.
+        /// Cursor: the confirmation time and id of the last reservation on the previous page.
         after: (Timestamp, Uuid),
         /// Whether the order is descending.
         is_newest_first: bool,
@@ -242,8 +265,8 @@ pub enum ReservationScan {
 pub struct RowLock {
     /// The SKU of the row.
     pub sku: String,
-    /// A number that identifies the transaction, if it is known. The row then counts as locked until this transaction ends,
-    /// and otherwise for a moment.
+    /// Id of the transaction that holds the lock, if it is known. The row is then treated as locked
+    /// until that transaction ends, and otherwise only briefly.
     pub holder: Option<i64>,
 }
 

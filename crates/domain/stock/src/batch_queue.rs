@@ -8,9 +8,10 @@ use std::time::Duration;
 /// Number of waiting commands from which a queue counts as busy.
 pub(crate) const BUSY: usize = 8;
 
-/// A bounded queue whose batches a single worker removes.
+/// A bounded queue from which a single worker takes items in batches.
 ///
-/// An item that is offered to an idle queue starts at once. Nothing waits for a batch to fill up.
+/// An item that arrives while the queue is idle is processed at once. The worker never waits for a
+/// batch to fill up.
 #[derive(Debug)]
 pub struct BatchQueue<T> {
     waiting: VecDeque<Waiting<T>>,

@@ -28,8 +28,8 @@ impl StockBuilder {
         Self { config, ..self }
     }
 
-    /// Sets whether missing migrations are applied; default `true`. Without this, an outdated schema is an error, and the database
-    /// role needs no privilege to create tables.
+    /// Sets whether missing migrations are applied; default `true`. With `false`, an outdated
+    /// schema is an error, and the database role needs no privilege to create tables.
     #[must_use]
     pub fn migrate(self, migrate: bool) -> Self {
         Self { migrate, ..self }

@@ -13,26 +13,29 @@ use crate::request::{Adjust, Configure, Count, Transfer};
 /// Route of the keys that [`Stock::implicit_key`](crate::Stock::implicit_key) creates.
 pub(crate) const IMPLICIT_ROUTE: &str = "implicit";
 
-/// A requested change. It is decided once, under the locks of its rows.
+/// A requested change to the stock, which is accepted or refused while its rows are locked.
 #[derive(Clone, Debug)]
 pub struct Command {
     /// The change.
     pub action: Action,
     /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,
-    /// The components of the bundles that the action names, as far as the caller knows them. Their rows are locked too. If one is
-    /// missing, the outcome is [`Outcome::Unexpanded`](crate::Outcome::Unexpanded).
+    /// SKUs of the components of any bundles in the action, as far as the caller knows them. Their
+    /// rows are locked too. If one is missing, the outcome is
+    /// [`Outcome::Unexpanded`](crate::Outcome::Unexpanded), and the caller must try again with it.
     pub components: Vec<String>,
     /// The author of its movements.
     pub author: Option<Arc<Author>>,
 }
 
-/// The kinds of changes. An idempotency key inside of a request is ignored, because the command has the key.
+/// The change that a [`Command`] makes. Only [`Command::key`] is used as the idempotency key; a key
+/// inside a request such as [`Adjust`] is ignored.
 #[derive(Clone, Debug)]
 pub enum Action {
     /// Reserves all lines or none.
     Reserve {
-        /// The id of the new reservation. A retry finds the effect of an earlier attempt by it.
+        /// The id for the new reservation. A retry uses it to find out whether an earlier attempt
+        /// succeeded.
         id: Uuid,
         /// The quantities.
         lines: Lines,
@@ -45,10 +48,10 @@ pub enum Action {
         /// Whether the cart may take the safety stock.
         use_safety_stock: bool,
     },
-    /// Takes a reservation one step further.
+    /// Changes an existing reservation, for example by confirming or shipping it.
     Update {
-        /// The reservation as the caller has read it. Its lines name the rows to lock. If it holds units of other SKUs by now, the
-        /// outcome is [`Outcome::Stale`](crate::Outcome::Stale).
+        /// The reservation as the caller last read it, whose lines say which rows to lock. If it
+        /// has gained other SKUs since, the outcome is [`Outcome::Stale`](crate::Outcome::Stale).
         seen: Reservation,
         /// The step.
         step: Step,
@@ -63,12 +66,13 @@ pub enum Action {
     Count {
         /// The SKU and its units.
         count: Count,
-        /// The reason for people.
+        /// Human-readable reason.
         reason: Option<String>,
-        /// The id of a new reservation for [`Count::unshipped`].
+        /// The id to use if [`Count::unshipped`] needs a new reservation.
         id: Uuid,
     },
-    /// Changes nothing. In front of a count, it tells what that count replaces.
+    /// Reads a row and the time of its last count, and changes nothing. Put it before a count in
+    /// the same batch to learn the values that the count replaces.
     Read {
         /// The SKU.
         sku: String,
@@ -112,9 +116,9 @@ pub enum Step {
         locations: Option<Vec<String>>,
         /// The lifetime from now on.
         ttl: Option<Duration>,
-        /// Longest lifetime since the creation.
+        /// Maximum total lifetime, counted from the reservation's creation.
         longest: Duration,
-        /// Whether the lines may grow into the safety stock.
+        /// Whether added units may come from the safety stock.
         use_safety_stock: bool,
     },
     /// See [`Confirm`](crate::Confirm).
@@ -240,7 +244,7 @@ impl Action {
 }
 
 impl Command {
-    /// Creates a command that expects no bundles.
+    /// Creates a command without an author or any known bundle components.
     #[must_use]
     pub fn new(action: Action, key: Option<IdempotencyKey>) -> Self {
         Self {
@@ -272,9 +276,9 @@ impl Command {
 pub struct Batch {
     /// The commands.
     pub commands: Arc<[Command]>,
-    /// Whether an earlier attempt may have had its effect, which has to be looked up first.
+    /// Whether an earlier attempt may have succeeded. If so, its result is looked up first.
     pub is_retry: bool,
-    /// Retention of the outcomes of keyed commands.
+    /// How long idempotency keys and their outcomes are kept.
     pub keep: Duration,
     /// Longest wait for a row lock; `None` for the lock timeout of the database.
     pub lock_wait: Option<Duration>,
@@ -308,7 +312,8 @@ impl Batch {
         })
     }
 
-    /// Whether the locations have to be read, given the rows of the batch. They do not in a shop with one warehouse.
+    /// Whether deciding the batch needs the list of locations, given its rows. A shop with one
+    /// warehouse does not need it.
     #[must_use]
     pub fn needs_locations(&self, rows: &[StockRow]) -> bool {
         let is_located = rows.iter().any(|row| !row.elsewhere.is_empty());
@@ -343,8 +348,10 @@ impl Batch {
         })
     }
 
-    /// The ids of the reservations to read, in the order in which they are locked: those to change, the imported ones of
-    /// these `rows` that a count replaces and, on a retry, those that an earlier attempt may have made.
+    /// The ids of the reservations to read, in lock order.
+    ///
+    /// These are the reservations to change, the imported ones in `rows` that a count replaces and,
+    /// on a retry, any that an earlier attempt may have created.
     #[must_use]
     pub fn reservations(&self, rows: &[StockRow]) -> Vec<Uuid> {
         let ids = self
@@ -365,8 +372,10 @@ impl Batch {
         ids
     }
 
-    /// The keys whose first outcome has to be read. A first attempt skips those that it stores in any case, because the unique index
-    /// rejects a known key.
+    /// The idempotency keys to look up before deciding.
+    ///
+    /// A first attempt skips the keys that it will store whatever the outcome, because the unique
+    /// index detects a duplicate anyway.
     pub fn keys(&self) -> impl Iterator<Item = &IdempotencyKey> {
         let commands = self.commands.iter();
         let commands = commands.filter(|command| self.is_retry || !command.stores_refusal());

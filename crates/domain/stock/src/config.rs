@@ -9,19 +9,21 @@ pub struct StockConfig {
     pub strategy: Strategy,
     /// Largest number of attempts at a command, 1 or more.
     pub attempts: u32,
-    /// Longest wait of a command in the queue. From the start of its batch, attempts begin within the same time again, so that
-    /// a command that has waited for long does not end the retries of the others. An attempt in progress is bounded by the
-    /// timeouts of the store.
+    /// Longest time that a command waits in the queue.
+    ///
+    /// Once its batch starts, the batch gets the same time again for its attempts, so that one
+    /// command's long wait does not cut short the retries of the others. An attempt that has begun
+    /// is bounded only by the store's timeouts.
     pub deadline: Duration,
-    /// Longest pause after the first attempt. It doubles with each attempt.
+    /// Maximum backoff after the first failed attempt. It doubles with each further attempt.
     pub first_pause: Duration,
-    /// Longest pause after any attempt.
+    /// Upper limit of the backoff between attempts.
     pub longest_pause: Duration,
     /// Largest number of commands that wait in the queue, 1 or more. Half as many may wait for locked rows.
     pub max_waiting: usize,
     /// Largest number of lines in a batch, 1 or more.
     pub batch_lines: usize,
-    /// Retention of the outcomes of keyed commands, by the database's clock.
+    /// How long idempotency keys and their outcomes are kept, by the database's clock.
     pub keep_outcomes: Duration,
     /// Shortest lifetime of a reservation.
     pub shortest_ttl: Duration,
@@ -29,10 +31,12 @@ pub struct StockConfig {
     pub longest_ttl: Duration,
     /// Lifetime of a reservation if the call names none.
     pub default_ttl: Duration,
-    /// The SKUs that are sold without counting; `None` if all are counted.
+    /// The SKUs that are sold without tracking their stock, such as downloads; `None` if all are
+    /// tracked.
     pub uncounted: Option<UncountedSkus>,
-    /// Whether each write also notes its SKUs as [`Pending`](stanchion_store::feed::Pending), from which the server makes
-    /// `quantity.changed`. It is off by default, because the notes pile up unless a task removes them.
+    /// Whether each write also records its SKUs as [`Pending`](stanchion_store::feed::Pending),
+    /// which the server turns into `quantity.changed` events. It is off by default, because these
+    /// records pile up unless a task consumes them.
     pub notes_changed_skus: bool,
 }
 

@@ -234,8 +234,11 @@ macro_rules! define_cases {
 
 conformance_cases!(define_cases);
 
-/// The settings of the cases: short lifetimes are valid, and deadlines are long enough for a slow machine. `A` is uncounted while
-/// the SKU `~A` has units, so the cases need no table of their own.
+/// Returns the settings for the test cases, which allow short lifetimes and have deadlines long
+/// enough for a slow machine.
+///
+/// To make the SKU `A` uncounted, a case gives units to the SKU `~A`, so that it needs no table of
+/// its own.
 #[must_use]
 pub fn config(strategy: Strategy) -> StockConfig {
     StockConfig {
@@ -484,7 +487,7 @@ impl Subject {
     }
 }
 
-/// The stock on any backend, with the system's clock and entropy.
+/// Creates a [`Stock`] on any backend, with the system's clock and entropy.
 pub fn over(backend: Arc<dyn StockStore>, config: StockConfig) -> Stock {
     let clock = Clock::system();
     let entropy = Entropy::system();

@@ -25,7 +25,8 @@ const REPLACE: &str = "INSERT INTO stanchion_stock.last_counts AS c (sku, epoch,
 pub type CountTimes = BTreeMap<String, Timestamp>;
 
 impl Stock {
-    /// Reads the count times of a row that the transaction has locked, without those under previous SKUs.
+    /// Reads when a SKU was last counted at each location, ignoring counts under its previous SKUs.
+    /// The transaction must have locked the row.
     ///
     /// # Errors
     /// Errors of the database.
@@ -36,7 +37,9 @@ impl Stock {
         Ok(query.run_in(tx, read_time).await?.into_iter().collect())
     }
 
-    /// Replaces some count times of such a row, even with earlier ones. Returns those that it has replaced.
+    /// Overwrites when a SKU was last counted at these locations, even with earlier times, for
+    /// example to undo a count. Returns the previous times. The transaction must have locked the
+    /// row.
     ///
     /// # Errors
     /// Errors of the database.

@@ -36,27 +36,30 @@ use crate::model::{
 use crate::threshold::Defaults;
 use hold::{Cart, SafetyStock};
 
-/// The topic of stock changes on the change feed: adjustments, and changes of the [`Level`].
+/// The change feed topic for adjustments, and for changes of a SKU's [`Level`].
 pub const TOPIC: &str = "stock";
-/// The topic of expired carts on the change feed. Release 0.3 takes each of its changes for an expiry.
+/// The change feed topic for expired carts. Release 0.3 treats every entry in it as an expiry, so
+/// it must carry nothing else.
 pub const RESERVATION_TOPIC: &str = "reservation";
 /// The topic of the steps of orders on the change feed. The state of a change is `confirmed`, `fulfilled`, `canceled`, `returned` or
 /// `updated`.
 pub const ORDER_TOPIC: &str = "order";
-/// The topic on the change feed for a SKU that has become [short](StockRow::shortages), or shorter than it was.
+/// The change feed topic for a SKU that has become [short](StockRow::shortages), or whose shortage
+/// has grown.
 pub const SHORTAGE_TOPIC: &str = "shortage";
 /// The topic on the change feed under which the server announces the [changed SKUs](crate::StockConfig::notes_changed_skus).
 pub const QUANTITY_TOPIC: &str = "quantity";
 
-/// The stored values that a batch needs.
+/// The stored data that [`decide`] needs for a batch.
 #[derive(Clone, Debug, Default)]
 pub struct View {
     /// The time of the database, read after the rows were locked.
     pub now: Timestamp,
     /// The rows of the SKUs.
     pub rows: Vec<StockRow>,
-    /// The SKUs that are sold without counting, if [`Batch::needs_uncounted`]. They are read without a lock, so the write checks
-    /// [those that an order depends on](Plan::uncounted) again.
+    /// The SKUs that are sold without tracking their stock, if [`Batch::needs_uncounted`]. They are
+    /// read without a lock, so the write must check
+    /// [those that an order relies on](Plan::uncounted) again.
     pub uncounted: BTreeSet<String>,
     /// The stored locations, if [`Batch::needs_locations`]. The default one need not be among them.
     pub locations: Vec<Location>,
@@ -86,17 +89,23 @@ pub struct Plan {
     pub now: Timestamp,
     /// Changed rows, each with the expected stored version; 0 for a new row.
     pub rows: Vec<(i64, StockRow)>,
-    /// Whether the plan involves more than the totals at the default location. A backend can leave out the other columns if not.
+    /// Whether the plan changes more than the totals at the default location. If not, a backend can
+    /// skip the other columns.
     pub is_detailed: bool,
-    /// The locations, other than the default one, at which a SKU gets units after it had none, and whether each is sellable. The write must
-    /// keep them like that until its commit, and fail with a conflict if one is gone or has changed.
+    /// Locations other than the default one at which a SKU goes from no units to some, and whether
+    /// each is sellable.
+    ///
+    /// The write must fail with a conflict if one has been deleted or has changed, and must prevent
+    /// such a change until it commits.
     pub restocked: BTreeMap<String, bool>,
-    /// The SKUs that orders were confirmed with, without getting units. The write must keep them uncounted until its commit, and fail with
-    /// a conflict if one is counted by now.
+    /// SKUs that were confirmed in an order without reserving units, because they are uncounted.
+    ///
+    /// The write must fail with a conflict if one has become counted, and must prevent that change
+    /// until it commits.
     pub uncounted: BTreeSet<String>,
-    /// The times of counts. A later time that is stored already stays.
+    /// New times of the last count, by shelf. If the stored time is later, it is kept.
     pub counted: BTreeMap<Shelf, LastCount>,
-    /// Renames, in their order. The earlier SKUs of the same product get its new one too.
+    /// Renames, in order. Each product's earlier SKUs must be pointed to its new one too.
     pub renamed: Vec<FormerSku>,
     /// New movements.
     pub movements: Vec<Movement>,

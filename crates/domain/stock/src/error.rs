@@ -14,8 +14,8 @@ pub enum StockError {
     /// The command was decided and refused. A retry with the same key gets the same refusal.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// Every attempt lost against a concurrent writer. Nothing was done for this call or an earlier one with the same
-    /// key.
+    /// Every attempt conflicted with a concurrent write. Neither this call nor an earlier one with
+    /// the same idempotency key has changed anything.
     #[error("every attempt conflicted with a concurrent change: try again")]
     Contended {
         /// The current rows, read under their locks.

@@ -34,8 +34,8 @@ pub(crate) const TAKE_DELETED: &str = "DELETE FROM stanchion_stock.deleted_skus 
         coalesce((SELECT s.epoch FROM stanchion_stock.stock AS s WHERE s.sku = $2), 0) AS present_epoch";
 
 impl Stock {
-    /// Notes which stock a deleted variant had, so that [`Stock::restore`] can find it. `before` is the result of the [`Stock::rename`]
-    /// that has written it off.
+    /// Records which stock belonged to a deleted variant, so that [`Stock::restore`] can find it.
+    /// `before` is the row returned by the [`Stock::rename`] call that wrote off its units.
     ///
     /// # Errors
     /// Errors of the database.
@@ -55,8 +55,11 @@ impl Stock {
         Ok(())
     }
 
-    /// Gives a deleted variant its orders, sales and history back, but no units. Call it in the transaction that restores the variant with
-    /// this SKU. It does nothing if the deletion was not [noted](Stock::note_deleted).
+    /// Reconnects a restored variant with its orders, sales and history. Its units are not
+    /// restored.
+    ///
+    /// Call it in the transaction that restores the variant under `sku`. It does nothing unless the
+    /// deletion was recorded with [`Stock::note_deleted`].
     ///
     /// # Errors
     /// Errors of the database.

@@ -1,4 +1,7 @@
-//! The past of a shelf, which a backend reads for the commands that refer to an earlier time.
+//! Earlier counts and movements, which a backend reads for commands that refer to the past.
+//!
+//! For example, a count from 6:00 that arrives at 8:00 must be adjusted by everything that shipped
+//! in between.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,7 +16,7 @@ use crate::request::MAX_COUNT_AGE;
 /// Time by which the clock of a warehouse may be ahead of the database's.
 pub(crate) const CLOCK_SKEW: Duration = Duration::from_secs(5);
 
-/// The units of one product at one location.
+/// Identifies one product's stock at one location.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Shelf {
     /// The product's current SKU.
@@ -27,11 +30,13 @@ pub struct Shelf {
 /// The reason why a command needs the [`History`] of a shelf.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Purpose {
-    /// A count has a condition on the earlier ones, or its caller wants to know their time. It needs no movements.
+    /// Only the time of the last count is needed, for example for a conditional count. No movements
+    /// are read.
     LastCount,
-    /// A count was taken at this time.
+    /// A count was taken at this time, so the movements since then must be applied on top of it.
     Count(Timestamp),
-    /// Units moved at this time. The movements since then matter only if one has stopped at 0.
+    /// A late report says that units moved at this time. Later movements matter only if one of them
+    /// removed more units than were on hand.
     Report(Timestamp),
     /// Shipments of an order are taken back.
     Shipments {
@@ -96,12 +101,13 @@ impl Purpose {
     }
 }
 
-/// The latest times at which the quantity on a shelf was set.
+/// When a shelf was last counted, and when a removal last exceeded its stock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LastCount {
     /// The time of the latest count.
     pub counted_at: Option<Timestamp>,
-    /// The last time that a report took more units than were on hand, and stopped at 0.
+    /// The last time that a report removed more units than were on hand, so that `on_hand` stopped
+    /// at 0.
     pub stopped_at: Option<Timestamp>,
 }
 
@@ -122,10 +128,10 @@ pub struct History {
     pub movements: Vec<PastMovement>,
 }
 
-/// The effect of a movement on its shelf.
+/// The effect of one earlier movement on its shelf.
 ///
-/// To save memory, a backend may add up those without unapplied or shipped units, if they have the same sign and occurred on the same side
-/// of the purpose's time.
+/// To save memory, a backend may merge several movements into one. They must have no `unapplied` or
+/// `shipped` units, have the same sign, and be all before or all after the time in the [`Purpose`].
 #[derive(Clone, Copy, Debug)]
 pub struct PastMovement {
     /// The time at which it entered the ledger.
@@ -136,12 +142,13 @@ pub struct PastMovement {
     pub moved: i64,
     /// See [`Movement::unapplied_delta`].
     pub unapplied: i64,
-    /// Number of units that it shipped for the order of [`Purpose::Shipments`]; negative if it took them back.
+    /// Units that the movement shipped for the order in [`Purpose::Shipments`]; negative if it
+    /// reversed a shipment.
     pub shipped: i64,
 }
 
 impl PastMovement {
-    /// Returns the effect of a movement that was recorded at a time.
+    /// Creates the entry for a movement that entered the ledger at `recorded_at`.
     #[must_use]
     pub fn new(movement: &Movement, recorded_at: Timestamp, purpose: Purpose) -> Self {
         let is_shipment =
@@ -192,7 +199,8 @@ impl History {
 pub type Histories = BTreeMap<(Shelf, Purpose), History>;
 
 impl Batch {
-    /// The [histories](View::histories) to read, given the time, the rows and the locations of a view.
+    /// Returns which [histories](View::histories) the batch needs. The view must already have its
+    /// time, rows and locations.
     #[must_use]
     pub fn histories(&self, view: &View) -> BTreeSet<(Shelf, Purpose)> {
         let mut wanted = BTreeSet::new();

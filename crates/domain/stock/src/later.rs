@@ -20,19 +20,23 @@ pub(crate) const LATER: &str = "SELECT
     count(limit_delta) AS new_limits
     FROM stanchion_stock.stock_movements WHERE sku = $1 AND version > $2";
 
-/// The movements of a SKU after one of its versions, under all products that have had the SKU. The counts are those at the requested
-/// locations, and everything else is from all locations.
+/// A summary of what has happened to a SKU since a given version, to decide whether a change can
+/// still be undone.
+///
+/// It covers every product that has had the SKU. `counted_at` and `is_recounted` refer to the
+/// requested locations, and the other fields to all locations.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LaterMovements {
-    /// The time of the last count. A count that changes nothing has no movement.
+    /// The time of the last count, even if it changed nothing and so left no movement.
     pub counted_at: Option<Timestamp>,
     /// Whether counts and corrections have changed a quantity. A count and the correction that undoes it cancel out.
     pub is_recounted: bool,
-    /// Whether the [retention](crate::Retention) has removed some of them.
+    /// Whether the [retention](crate::Retention) has already removed some of these movements.
     pub is_incomplete: bool,
-    /// The earliest time at which a report says that its units moved.
+    /// The earliest [`occurred_at`](crate::Movement::occurred_at) of these movements.
     pub occurred_at: Option<Timestamp>,
-    /// Number of movements that were not applied in full, because a count had seen them or they have stopped at 0.
+    /// Number of movements that did not change `on_hand` by their full amount, because a count
+    /// already included them or `on_hand` reached 0.
     pub unapplied: i64,
     /// Number of movements that have added units.
     pub arrivals: i64,
@@ -41,7 +45,7 @@ pub struct LaterMovements {
 }
 
 impl LaterMovements {
-    /// Reads them without a lock.
+    /// Summarizes a SKU's movements after `version`, without taking a lock.
     ///
     /// # Errors
     /// Errors of the database.
@@ -55,7 +59,8 @@ impl LaterMovements {
         Ok(rows.pop().unwrap_or_default())
     }
 
-    /// Reads them in a transaction. They stay the same if that has locked the SKU's row.
+    /// Like [`LaterMovements::read`], in a transaction. The result stays valid while that
+    /// transaction holds the lock on the SKU's row.
     ///
     /// # Errors
     /// Errors of the database.

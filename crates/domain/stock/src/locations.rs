@@ -38,11 +38,11 @@ pub struct LocationEdit {
     pub code: String,
     /// Display name.
     pub name: String,
-    /// A new location has 0 by default.
+    /// See [`Location::priority`]. The default for a new location is 0.
     pub priority: Option<i32>,
-    /// A new location is sellable by default.
+    /// See [`Location::sellable`]. The default for a new location is `true`.
     pub sellable: Option<bool>,
-    /// A new location is not public by default.
+    /// See [`Location::public`]. The default for a new location is `false`.
     pub public: Option<bool>,
 }
 
@@ -140,8 +140,8 @@ impl Locations {
         Ok(names.await?.into_iter().collect())
     }
 
-    /// Records the name that a stored location has in another system, unless it has such a name already. Renaming the location keeps it,
-    /// so that an import of the same file does not create the location a second time.
+    /// Records a location's name in another system, unless it already has one. That name survives a
+    /// rename of the location, so importing the same file again does not create a duplicate.
     ///
     /// # Errors
     /// [`StockError::Store`].

@@ -15,7 +15,7 @@ use crate::model::{
 pub const MAX_REASON: usize = 200;
 /// Longest reference of a reservation, in characters.
 pub const MAX_REFERENCE: usize = 200;
-/// Longest time between a count and its arrival.
+/// Maximum age of a count when it is reported.
 pub const MAX_COUNT_AGE: Duration = Duration::from_hours(7 * 24);
 const MAX_KEY: usize = 255;
 
@@ -63,7 +63,8 @@ pub struct Confirm {
     /// Whether an expired reservation gets [`Refusal::Expired`](crate::Refusal::Expired) instead of being reserved again. The caller can
     /// then check that its products are still for sale, and repeat the call without this flag.
     pub only_held: bool,
-    /// The version of the cart that was paid for. The expiry does not invalidate it.
+    /// The required version of the cart, which is the one that the customer paid for. It still
+    /// matches if the cart has only expired since.
     pub if_version: Option<i64>,
     /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,
@@ -74,8 +75,9 @@ pub struct Confirm {
 pub struct Fulfill {
     /// The shipped units; `None` for all that are on the shelf.
     pub lines: Option<Lines>,
-    /// Code of the location that ships them; `None` for the locations at which they are allocated. If those lack the units of the `lines`,
-    /// free units at other locations take their place.
+    /// Code of the location that ships the units; `None` for the locations where they are
+    /// allocated. If those no longer have the units in `lines`, unreserved units at other locations
+    /// are used.
     pub location: Option<String>,
     /// The time at which the parcel left, as [`Adjust::occurred_at`].
     pub occurred_at: Option<Timestamp>,
@@ -131,7 +133,8 @@ pub struct Release {
     pub key: Option<IdempotencyKey>,
 }
 
-/// The counted units of a SKU. A count is a fact, so it is accepted even if more units are promised.
+/// The result of counting a SKU at one location. It is accepted even if more units are promised
+/// than were found.
 #[derive(Clone, Debug, Default)]
 pub struct Count {
     /// The SKU.
@@ -144,20 +147,32 @@ pub struct Count {
     pub counted_at: Option<Timestamp>,
     /// The required quantity on hand at the location before the count. A SKU without a row has 0.
     pub expected: Option<i64>,
-    /// Whether to refuse the count if the location has ever had units of the SKU or was counted, so that an old file cannot undo sales.
-    /// Units at a location that was deleted count too, because it may be the same one under a new code.
+    /// Whether this is only an initial quantity, so that importing an old file again cannot undo
+    /// sales.
+    ///
+    /// The count is then refused if the location has ever had units of the SKU or been counted. It
+    /// is also refused if a deleted location had units, because that may be the same location under
+    /// another code.
     pub only_first: bool,
-    /// Whether it counts only if it changes the quantity. A form or a file that repeats our number does not show that anyone has looked at
-    /// the shelf, so earlier movements that are reported later must still apply.
+    /// Whether a quantity that equals the current one is not treated as a new count.
+    ///
+    /// Use it for a form or file that may just repeat the stored number. Nobody has checked the
+    /// shelf in that case, so late reports of earlier movements must still be applied.
     pub only_if_different: bool,
-    /// A time after which the location must not have been counted, such as that of a sheet's export.
+    /// Refuses the count if the location was counted after this time, such as when the spreadsheet
+    /// with this quantity was exported.
     pub unless_counted_since: Option<Timestamp>,
-    /// Whether `on_hand` leaves out sold units, as the quantity in another shop's product file does. The units that are confirmed at the
-    /// location are then added.
+    /// Whether `on_hand` excludes units that are sold but not shipped, as in another shop system's
+    /// product export. The location's confirmed units are then added to it.
     pub excludes_confirmed: bool,
-    /// Units that another shop system has sold and not shipped, 0 to [`MAX_QUANTITY`]. They replace the earlier ones in the SKU's
-    /// [imported](crate::Reservation::imported) reservation: at the `location`, or as backorders without one. With
-    /// `excludes_confirmed`, this is a negative available quantity: the imported units at the location stay, and only the rest is added.
+    /// Units that another shop system has sold but not shipped, 0 to [`MAX_QUANTITY`].
+    ///
+    /// They replace the previous number in the SKU's [imported](crate::Reservation::imported)
+    /// reservation. They are allocated at `location`, or backordered if that is `None`.
+    ///
+    /// With `excludes_confirmed`, it is instead the amount by which the other system has oversold:
+    /// 2 for an available quantity of -2. Units already imported at the location then stay, and
+    /// only any excess over them is added.
     pub unshipped: Option<i64>,
 }
 
@@ -168,16 +183,23 @@ pub struct Adjust {
     pub sku: String,
     /// Code of the location; `None` for the default one.
     pub location: Option<String>,
-    /// Units to add, or to remove if negative; not 0. A write-off of more than there is ends at 0, and ranks as a count of 0.
+    /// Units to add, or to remove if negative; not 0. Removing more than are on hand leaves 0, and
+    /// supersedes counts from before that time.
     pub delta: i64,
-    /// The time at which the units arrived or left; `None` for now. If the location was counted at or after it, the movement is recorded,
-    /// but `on_hand` stays. It may be any time in the past, or up to 5 seconds ahead of the database's clock.
+    /// The time at which the units arrived or left; `None` for now. It may be any time in the past,
+    /// or up to 5 seconds ahead of the database's clock.
+    ///
+    /// If the location has been counted since, that count already includes the change. The movement
+    /// is then recorded without changing `on_hand`.
     pub occurred_at: Option<Timestamp>,
-    /// Whether it corrects our number although no units have moved. Its movement is like a count's, so a late count does not apply it
-    /// again. But nobody has looked at the shelf, so it sets no count time. `occurred_at` is the time of the mistake, and only
-    /// dates the rest if it stops at 0.
+    /// Whether this fixes a wrong number, such as a mistaken count, without any units having moved.
+    ///
+    /// It is recorded as a `counted` movement, so it is not added on top of a count that arrives
+    /// late. Unlike a real count, it does not update the time of the last count. `occurred_at` is
+    /// the time of the mistake, and is recorded only if the correction removes more units than are
+    /// on hand.
     pub is_correction: bool,
-    /// The reason for people, with 1 to [`MAX_REASON`] characters.
+    /// Human-readable reason, with 1 to [`MAX_REASON`] characters.
     pub reason: Option<String>,
     /// The required version of the row; 0 if the row must not exist.
     pub if_version: Option<i64>,
@@ -196,9 +218,10 @@ pub struct Transfer {
     pub to: String,
     /// Number of units, 1 to [`MAX_ON_HAND`].
     pub quantity: i64,
-    /// The time at which the units moved, as [`Adjust::occurred_at`]. Each location is judged by its own counts.
+    /// The time at which the units moved, as in [`Adjust::occurred_at`]. It is compared with each
+    /// location's last count separately.
     pub occurred_at: Option<Timestamp>,
-    /// The reason for people, with 1 to [`MAX_REASON`] characters.
+    /// Human-readable reason, with 1 to [`MAX_REASON`] characters.
     pub reason: Option<String>,
     /// The required version of the row.
     pub if_version: Option<i64>,
@@ -304,7 +327,8 @@ impl Transfer {
 }
 
 impl Configure {
-    /// Creates a change without settings. It only reads the row under its lock, and renews the row's copy of the defaults.
+    /// Creates a request that sets nothing. Use it to read the row under its lock, or to update the
+    /// row's copy of the defaults.
     #[must_use]
     pub fn nothing(sku: &str) -> Self {
         Self {

@@ -45,7 +45,8 @@ pub struct ReservationMovement {
     pub kind: MovementKind,
     /// Code of the location whose units changed; `null` for backordered units.
     pub location: Option<String>,
-    /// The number of units. It is negative if a shipment was taken back, or if units were `amended` or `reallocated` away.
+    /// The number of units. It is negative if a shipment was reversed, or if an `amended` or
+    /// `reallocated` movement removed units from this location.
     pub quantity: i64,
     /// Name of its author; `null` for reserving, amending, confirming and expiry.
     pub author_name: Option<String>,
@@ -62,7 +63,7 @@ pub struct ReservationMovement {
 pub struct ReservationMovements {
     /// The movements, oldest first.
     pub items: Vec<ReservationMovement>,
-    /// `false` if the search has reached its bounds, so that movements may be missing.
+    /// `false` if the search stopped at its size limit, so that some movements may be missing.
     pub complete: bool,
 }
 

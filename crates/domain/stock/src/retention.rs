@@ -17,7 +17,8 @@ use crate::backend::stored::Stored;
 use crate::error::{Invalid, StockError};
 use crate::model::BACKORDER;
 
-/// Shortest retention. It is longer than the longest reservation and the longest life of its idempotency key together.
+/// Shortest allowed retention period. It exceeds the longest lifetime of a reservation plus that of
+/// its idempotency key.
 pub const MIN_RETENTION: Duration = Duration::from_hours(45 * 24);
 /// Largest number of rows that one statement reads or deletes. On SQLite, sales wait for each deletion.
 const PAGE: i64 = 1_000;
@@ -47,7 +48,8 @@ pub(crate) const RESERVATIONS: &str = "SELECT id, created_at, settled_at FROM st
 pub(crate) const DELETE_RESERVATIONS: &str = "DELETE FROM stanchion_stock.reservations
     WHERE id >= $1 AND id <= $2 AND settled_at + $3 < now() RETURNING 1";
 
-/// The sum of the removed movements of a SKU at one location.
+/// The sum of a SKU's deleted movements at one location. The remaining ledger continues from this
+/// balance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
 pub struct OpeningBalance {
     /// Code of the location; `null` for backordered units.
@@ -77,7 +79,8 @@ pub struct Removed {
     pub reservations: usize,
 }
 
-/// The old part of the ledger in a database with the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
+/// Removes old movements and reservations, so that the ledger does not grow forever. The database
+/// needs the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Retention(Store);
 
@@ -97,8 +100,9 @@ impl Retention {
         Ok(balances.read(&self.0, balance).await?)
     }
 
-    /// Folds the movements that are older than `keep` into opening balances, and deletes the reservations that ended before. A
-    /// reservation stays while it has unshipped units, and while the outcome of an idempotency key names it.
+    /// Replaces movements older than `keep` with opening balances, and deletes reservations that
+    /// ended longer ago than that. A reservation is kept while it has unshipped units, or while a
+    /// stored idempotency key refers to it.
     ///
     /// It works in short transactions that lock no stock, so sales go on. It can be interrupted at any point, and several processes can
     /// run it at the same time.

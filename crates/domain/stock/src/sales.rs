@@ -44,26 +44,28 @@ pub(crate) const INDEXED: [(&str, &str); 7] = [
 /// Number of orders in one transaction. A shipment of one of them waits for it.
 const BATCH: u16 = 200;
 
-/// The totals of sales in a database with the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
+/// Daily sales totals for each SKU, computed from the orders. The database needs the tables of
+/// [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct SalesTotals(Store);
 
-/// How far the totals have got.
+/// How up to date the [`SalesTotals`] are.
 #[derive(Clone, Debug)]
 pub struct SalesProgress {
-    /// The shop's days.
+    /// The time zone in which the shop's days begin.
     pub calendar: Calendar,
     /// The time of the read, by the database's clock.
     pub now: Timestamp,
     /// Number of orders with changes that the totals lack, up to 1,000.
     pending_orders: i64,
-    /// The earliest confirmation among those orders.
+    /// The earliest confirmation time among the orders whose changes are not in the totals yet.
     pub oldest_pending: Option<Timestamp>,
     redate_after: Option<Uuid>,
 }
 
 impl SalesProgress {
-    /// Returns a lower bound for the number of orders that still have to be counted. It is 0 only if the totals are up to date.
+    /// Returns a lower bound on the number of orders whose changes are not in the totals yet. It is
+    /// 0 only if the totals are up to date.
     #[must_use]
     pub fn pending_orders(&self) -> i64 {
         self.pending_orders.max(self.redate_after.is_some().into())
@@ -77,7 +79,7 @@ impl SalesTotals {
         Self(store.clone())
     }
 
-    /// Reads the time zone, and what is left to count.
+    /// Reads the time zone, and how many orders still have to be added to the totals.
     ///
     /// # Errors
     /// Those of the database.
@@ -88,8 +90,9 @@ impl SalesTotals {
         rows.pop().ok_or_else(|| corrupt("a count has no row"))
     }
 
-    /// Sets the IANA time zone, such as `Europe/Berlin`, in which days begin. [`SalesTotals::update`] then moves the sales to their new
-    /// days, except for those whose orders the retention has deleted.
+    /// Sets the IANA time zone in which days begin, such as `Europe/Berlin`.
+    /// [`SalesTotals::update`] then reassigns past sales to the new days, except for orders that
+    /// the retention has already deleted.
     ///
     /// # Errors
     /// [`StockError::Invalid`] or [`StockError::Store`].
@@ -123,7 +126,8 @@ impl SalesTotals {
         Ok(rows)
     }
 
-    /// Notes when the SKUs have sold out or come back since the last call. It reads all stock rows, and the new movements.
+    /// Records when each SKU has sold out or come back in stock since the last call, so that sales
+    /// rates can leave out the time without stock. It reads all stock rows, and the new movements.
     ///
     /// Call it a few times an hour. It can be canceled, and several servers can run it at the same time.
     ///

@@ -133,15 +133,17 @@ pub const MIGRATIONS: Migrations = Migrations {
     ],
 };
 
-/// The stock in a database. Cheap to clone; all clones share their batch queue.
+/// The main entry point, which reserves, sells and adjusts the stock in a database. Cheap to clone;
+/// all clones share one batch queue.
 ///
-/// Every change is acknowledged after its commit, happens once per idempotency key, raises the versions of its rows and appends
-/// its movements. If the caller stops waiting, its command may still be decided.
+/// A call that changes stock returns only after its commit, and takes effect at most once for each
+/// idempotency key. It raises the versions of the affected rows, and adds movements to the ledger.
+/// If you drop the future, the change may still happen.
 ///
-/// Each change can also run in the caller's [`Transaction`] `tx`, and is then committed or rolled back together with the
-/// caller's own writes. It locks its rows until the transaction ends, so the transaction should be short, and touch SKUs in
-/// order. The transaction stays usable after a refusal. After [`StoreError::Conflict`]
-/// it has to be repeated from its beginning.
+/// To commit or roll back a change together with your own writes, pass your [`Transaction`] as
+/// `tx`. The rows then stay locked until it ends, so keep it short, and change SKUs in sorted order
+/// to avoid deadlocks. The transaction stays usable after a refusal. After
+/// [`StoreError::Conflict`], repeat it from the beginning.
 #[derive(Clone, Debug)]
 pub struct Stock {
     engine: Arc<Engine>,
@@ -153,7 +155,7 @@ pub struct Stock {
 }
 
 impl Stock {
-    /// Creates the stock of a store with the tables of [`MIGRATIONS`].
+    /// Creates a `Stock` on a store that has the tables of [`MIGRATIONS`].
     #[must_use]
     pub fn new(
         store: &Store,
@@ -175,7 +177,7 @@ impl Stock {
         Self::over(backend, ids, clock, entropy, config)
     }
 
-    /// Creates the stock of any database.
+    /// Creates a `Stock` on any implementation of [`StockStore`].
     #[must_use]
     pub fn over(
         backend: Arc<dyn StockStore>,
@@ -205,7 +207,8 @@ impl Stock {
         }
     }
 
-    /// The same stock, whose movements name this author. Do not reserve through it: the fast paths for carts store no author.
+    /// Returns a handle that records `author` in its movements. Do not use it to reserve, because
+    /// the fast paths for carts store no author.
     #[must_use]
     pub fn with_author(&self, author: Author) -> Self {
         Self {
@@ -214,7 +217,8 @@ impl Stock {
         }
     }
 
-    /// The same stock for one request that has just read this reservation, so that a step need not read it again to learn its rows.
+    /// Returns a handle for one request that has just read this reservation. Changing the
+    /// reservation through it saves reading it again to find the rows to lock.
     #[doc(hidden)]
     #[must_use]
     pub fn with_seen(&self, reservation: Reservation) -> Self {
@@ -232,7 +236,7 @@ impl Stock {
         }
     }
 
-    /// The database, for decorators.
+    /// Returns the storage backend, for example to wrap it and pass it to [`Stock::over`].
     #[must_use]
     pub fn backend(&self) -> Arc<dyn StockStore> {
         Arc::clone(&self.engine.backend)
@@ -269,8 +273,11 @@ impl Stock {
         reservation(self.decide(action, reserve.key, tx).await?)
     }
 
-    /// Returns the lines that a reservation from these `locations`, or an amendment of the `held` one, would lack now. It takes no
-    /// locks and changes nothing, so it is only good for a message to the customer.
+    /// Returns the lines that could not be reserved right now: for a new reservation from
+    /// `locations`, or for an amendment of `held`.
+    ///
+    /// It takes no locks and changes nothing, so the answer may be outdated at once. Use it only to
+    /// inform the customer.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -348,7 +355,8 @@ impl Stock {
         row(self.decide(Action::Transfer(transfer), key, tx).await?)
     }
 
-    /// Changes a SKU's settings, such as its backorder limit. Values that it has already cause no movement.
+    /// Changes a SKU's settings, such as its backorder limit. Setting a value that it already has
+    /// records no movement.
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::IsBundle`] or [`Refusal::KeyReused`]; otherwise as for
@@ -363,10 +371,12 @@ impl Stock {
         row(self.decide(Action::Configure(configure), key, tx).await?)
     }
 
-    /// Adjusts, transfers or configures on PostgreSQL, if the caller's statement `lock` finds a row. That statement leads the pipeline of the
-    /// stock's own locks, and the writes travel with the commit of `tx`, so the whole transaction takes two round trips.
+    /// Adjusts, transfers or configures a SKU on PostgreSQL, provided that the caller's statement
+    /// `lock` returns a row.
     ///
-    /// The result holds only if that commit succeeds. After a conflict or a duplicate, repeat the transaction.
+    /// That statement is sent first in the pipeline that locks the stock, and the writes are sent
+    /// with the commit of `tx`, so the whole transaction takes two round trips. The result is valid
+    /// only if that commit succeeds. After a conflict or a duplicate, repeat the transaction.
     ///
     /// # Errors
     /// As for [`Stock::adjust`].
@@ -407,7 +417,8 @@ impl Stock {
         self.engine.backend.rows(skus).await
     }
 
-    /// Reads a reservation. An expired one may be `held` until the sweeper or its next step ends it.
+    /// Reads a reservation. One that is past its expiry can still show as `held` until
+    /// [`Stock::expire_due`] or another call on it ends it.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -431,7 +442,8 @@ impl Stock {
         Ok(self.outcomes(std::slice::from_ref(key)).await? != [None])
     }
 
-    /// Creates an idempotency key for a change without one, so that the change can be repeated after a lost commit.
+    /// Generates an idempotency key for a request that has none, so that it can be retried safely
+    /// if the response to its commit is lost.
     #[must_use]
     pub fn new_key(&self) -> IdempotencyKey {
         IdempotencyKey {
@@ -442,10 +454,11 @@ impl Stock {
         }
     }
 
-    /// Creates the idempotency key of an [`Amend`](crate::Amend) that has a required version but no key, from a hash of the whole request.
+    /// Derives an idempotency key from the hash of an [`Amend`](crate::Amend) request that has
+    /// `if_version` but no key of its own.
     ///
-    /// Each version is amended only once, so an equal request is a retry. Only a success is stored under this key, because the caller
-    /// could not choose another key to try again after a refusal.
+    /// A version can be amended only once, so an identical request must be a retry. Refusals are
+    /// not stored under this key, because the caller could not pick a new key to try again.
     #[must_use]
     pub fn implicit_key(caller: String, fingerprint: [u8; 32]) -> IdempotencyKey {
         let half = std::array::from_fn(|index| fingerprint[index]);

@@ -47,19 +47,19 @@ pub struct DefaultThreshold {
     stock: Stock,
 }
 
-/// The state of a [`DefaultThreshold`].
+/// The stored defaults, and whether they have been applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Threshold {
     /// The stored values.
     pub defaults: Defaults,
-    /// Whether they have reached the existing SKUs.
+    /// Whether [`DefaultThreshold::apply`] has copied them to all existing SKUs.
     pub is_applied: bool,
     version: i64,
     is_recheck_due: bool,
 }
 
 impl DefaultThreshold {
-    /// Opens the default of the `stock` in a store.
+    /// Creates a handle to the defaults of `stock`, which are kept in `store`.
     #[must_use]
     pub fn new(store: &Store, stock: &Stock) -> Self {
         Self {
@@ -100,7 +100,8 @@ impl DefaultThreshold {
         Ok(set.execute(&self.store).await?)
     }
 
-    /// Copies a changed default to the SKUs that follow it. Each gets a movement, and is announced if its level changes.
+    /// Copies changed defaults to all SKUs that have no values of their own. Each gets a movement,
+    /// and the change feed announces any change of its level.
     ///
     /// Call it every few seconds: it costs one read if there is nothing to do. It can be cancelled, and several servers can run it at the
     /// same time. Rows that another client has locked are left to the next call.

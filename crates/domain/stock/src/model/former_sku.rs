@@ -11,7 +11,8 @@ use super::{HeldLine, LineTotals, Reservation};
 pub struct FormerSku {
     /// The old SKU.
     pub sku: String,
-    /// Its [epoch](crate::StockRow::epoch) at that time. The product's movements have higher versions.
+    /// The old SKU's [epoch](crate::StockRow::epoch) while the product had it. The product's
+    /// movements under that SKU have higher versions than this.
     pub epoch: i64,
     /// The version of the product's last movement under the old SKU.
     pub last_version: i64,
@@ -32,7 +33,8 @@ impl Reservation {
             .collect()
     }
 
-    /// Replaces previous SKUs with the current ones, if the reservation was confirmed.
+    /// Replaces previous SKUs in an order's lines with their products' current ones. A cart that
+    /// was never confirmed keeps its SKUs.
     pub fn follow_renames(&mut self, previous: &[FormerSku]) {
         if self.confirmed_at.is_none() || previous.is_empty() {
             return;

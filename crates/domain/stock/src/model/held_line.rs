@@ -7,15 +7,18 @@ use super::{BACKORDER, DEFAULT_LOCATION, Line, MAX_QUANTITY, is_sku};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(from = "StoredLine")]
 pub struct HeldLine {
-    /// The SKU. Once the reservation is confirmed, it follows a change of the product's SKU.
+    /// The SKU. If the product gets a new SKU after the reservation is confirmed, this shows the
+    /// new one.
     pub sku: String,
-    /// The [epoch](crate::StockRow::epoch) of the SKU, which tells its product from earlier and later ones with the same SKU.
+    /// The SKU's [epoch](crate::StockRow::epoch), which distinguishes this product from others that
+    /// had the same SKU before or after it.
     #[serde(skip)]
     pub epoch: i64,
     /// Number of units, including shipped ones. For a component, this is the total for all bundles in its line.
     pub quantity: i64,
-    /// Whether the line holds units. A line of an untracked SKU holds none, until the SKU is tracked and the line is paid for. A bundle
-    /// holds units if one of its components does.
+    /// Whether the line reserves stock. It is `false` for an untracked SKU, unless tracking is
+    /// turned on and the line is paid for. For a bundle, it is `true` if any component reserves
+    /// stock.
     pub counted: bool,
     /// Number of units that are promised but have no location yet, because they were not in stock. For a bundle, it is the number of
     /// bundles that lack a component.
@@ -74,7 +77,7 @@ impl HeldLine {
         }
     }
 
-    /// Returns the number of units of a SKU that lines hold, alone or in bundles.
+    /// Returns how many units of a SKU these lines hold, directly or as components of bundles.
     #[must_use]
     pub fn units(lines: &[Self], sku: &str) -> i64 {
         let parts = lines.iter().flat_map(Self::parts);
@@ -82,7 +85,8 @@ impl HeldLine {
         held.map(|part| part.quantity).sum()
     }
 
-    /// The unshipped units of a [part](HeldLine::parts) by place: first its locations, and then [`BACKORDER`].
+    /// The unshipped units of a [part](HeldLine::parts) at each of its locations, followed by its
+    /// backordered units under [`BACKORDER`].
     pub fn unshipped(&self) -> impl Iterator<Item = (&str, i64)> {
         let allocations = self.allocations.iter();
         allocations

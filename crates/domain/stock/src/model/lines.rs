@@ -7,7 +7,8 @@ pub const MAX_LINES: usize = 100;
 pub const MAX_QUANTITY: i64 = 1_000_000_000;
 /// Largest number of components of a bundle.
 pub const MAX_COMPONENTS: usize = 16;
-/// Largest number of bundles that contain the same SKU. A new name for it changes all of them in one transaction.
+/// Largest number of bundles that can contain the same SKU. It is limited because renaming the SKU
+/// updates all of them in one transaction.
 pub const MAX_BUNDLES: i64 = 2_048;
 /// Largest number of different SKUs in a reservation after its bundles are expanded. Each is a row to lock.
 pub const MAX_CART_SKUS: usize = 400;

@@ -3,7 +3,8 @@ use utoipa::ToSchema;
 
 /// Code of the location that always exists. Requests without a location mean this one.
 pub const DEFAULT_LOCATION: &str = "default";
-/// The place of backordered units, which have no location yet. A *place* is this or the code of a location.
+/// The pseudo-location of backordered units, which have no real location yet. In this crate, a
+/// *place* is either a location's code or this value.
 pub const BACKORDER: &str = "";
 /// Largest number of locations, including the default one.
 pub const MAX_LOCATIONS: usize = 32;
@@ -21,7 +22,8 @@ pub struct Location {
     pub name: String,
     /// Reservations try locations with a lower number first. In a tie, `default` comes first, and the others follow by code.
     pub priority: i32,
-    /// Whether its units are for sale. Otherwise it holds damaged, quarantined or incoming units, which count in no total.
+    /// Whether its units are for sale. Use `false` for damaged, quarantined or incoming units,
+    /// which are then left out of all totals.
     pub sellable: bool,
     /// Whether shoppers may ask what is available here. It is omitted while it is `false`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

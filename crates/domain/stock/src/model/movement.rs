@@ -63,7 +63,8 @@ impl MovementKind {
         }
     }
 
-    /// Whether units physically arrived or left. These movements are applied on top of an earlier count that arrives late.
+    /// Whether this kind means that units physically arrived or left. When a count is reported
+    /// late, such movements since the count are added to it.
     #[must_use]
     pub fn is_physical(self) -> bool {
         matches!(
@@ -90,8 +91,9 @@ pub struct Movement {
     pub reserved_delta: i64,
     /// The change of `confirmed`.
     pub confirmed_delta: i64,
-    /// The reported change of `on_hand` minus the applied one. They differ if a count had already seen the units move, or if `on_hand`
-    /// stopped at 0.
+    /// The part of the reported change that was not applied to `on_hand`, because a count already
+    /// included it or `on_hand` would have gone below 0. Writing off 5 units when 3 are on hand
+    /// gives an `on_hand_delta` of -3, and -2 here.
     pub unapplied_delta: i64,
     /// The time at which the units moved; `None` for the time of the movement.
     pub occurred_at: Option<Timestamp>,
@@ -140,8 +142,10 @@ pub struct LedgerEntry {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime, nullable = false)]
     pub occurred_at: Option<Timestamp>,
-    /// The reported change minus `on_hand_delta`, if they differ: a count had already seen the units move, or `on_hand` stopped at 0. A
-    /// movement that makes up for such a stop has the opposite of its `on_hand_delta`.
+    /// The part of the reported change that was not applied, because a count already included it or
+    /// `on_hand` would have gone below 0. Writing off 5 units when 3 are on hand gives an
+    /// `on_hand_delta` of -3, and -2 here. If a later movement removes the missing 2, it has an
+    /// `on_hand_delta` of -2, and 2 here.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub unapplied_delta: Option<i64>,

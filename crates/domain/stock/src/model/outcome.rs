@@ -14,7 +14,7 @@ pub enum Outcome {
     Updated(Reservation),
     /// The row after the change.
     Changed(StockRow),
-    /// The row has the counted units already. This is never stored.
+    /// The count matches the quantity on hand, so nothing changed. This is never stored.
     Unchanged(StockRow),
     /// A row, and the time of the last count at one of its locations. This is never stored.
     Read(StockRow, Option<Timestamp>),
@@ -22,9 +22,11 @@ pub enum Outcome {
     Refused(Refusal),
     /// The command was not decided, because its reservation or its bundles changed after the caller had read them. This is never stored.
     Stale,
-    /// The command was not decided, because it needs the rows of the components of these bundles. This is never stored.
+    /// The command was not decided, because the components of these bundles were not locked. Retry
+    /// it with them. This is never stored.
     Unexpanded(Vec<StockRow>),
-    /// This attempt changed nothing, but an earlier one with an unknown commit still may. This is never stored.
+    /// This attempt changed nothing, but an earlier attempt whose commit got no response may still
+    /// take effect. This is never stored.
     InDoubt,
 }
 
@@ -43,7 +45,7 @@ pub struct Short {
     pub component: Option<String>,
 }
 
-/// The reason why a command changed nothing. Its figures were read under the locks of the rows.
+/// The reason why a command was refused. Any quantities in it were read while the rows were locked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -140,13 +142,15 @@ pub enum Refusal {
         /// The current row.
         current: StockRow,
     },
-    /// A count names no location, although the SKU has had units at another sellable location than the default one.
+    /// A count must name its location, because the SKU has had units at a sellable location other
+    /// than the default one.
     #[error("{} has had stock outside the default location: specify which location was counted", .current.sku)]
     AmbiguousCount {
         /// The current row.
         current: StockRow,
     },
-    /// A count is only for the first units of a location, which has had some or was counted before.
+    /// A count has [`only_first`](crate::Count::only_first), but the location has already had units
+    /// or been counted.
     #[error("the location has had a quantity of {} before", .current.sku)]
     AlreadyStocked {
         /// The current row.
@@ -164,7 +168,7 @@ pub enum Refusal {
     /// The time at which units moved is in the future. This is never stored under an idempotency key.
     #[error("`occurred_at` must not be in the future")]
     FutureTime,
-    /// A SKU with confirmed units cannot be given up.
+    /// The SKU cannot be written off, because orders have unshipped units of it.
     #[error("{} units of {} are paid for and not shipped: fulfill or release their reservations first", .current.confirmed, .current.sku)]
     Unshipped {
         /// The current row.

@@ -77,10 +77,11 @@ pub struct Reservation {
     pub state: State,
     /// The version. It starts at 1, and increases with each change.
     pub version: i64,
-    /// The last version in which it was held, once that is over. A confirmation accepts the `ETag` of this version even after the expiry.
+    /// The last version in which it was held, or `None` while it still is. A confirmation accepts
+    /// this version's `ETag` even after the cart has expired.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub held_version: Option<i64>,
-    /// Whether it stands for the unshipped orders of another shop system. Only an import creates such a reservation.
+    /// Whether it represents unshipped orders that were imported from another shop system.
     pub imported: bool,
     /// The caller's name for the reservation, such as the id of a cart or an order.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -90,7 +91,8 @@ pub struct Reservation {
     pub locations: Vec<String>,
     /// The lines, sorted by SKU.
     pub lines: Vec<HeldLine>,
-    /// The lines that the confirmation has named, if any. They identify a repeat even after the order was reduced or a SKU has changed.
+    /// The lines given in the confirmation, if any. They are used to recognize a repeated
+    /// confirmation, even after the order was reduced or a SKU has changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub confirmed_lines: Vec<Line>,
     /// The totals of each line that was confirmed, even if it has been removed since. Carts have none.

@@ -10,10 +10,12 @@ use super::{BACKORDER, DEFAULT_LOCATION, Line};
 /// Largest number of units of a SKU.
 pub const MAX_ON_HAND: i64 = 1_000_000_000_000;
 
-/// The stock of a SKU at all locations. The row is the unit of locking.
+/// A SKU's stock at all locations. A change locks this whole row.
 ///
-/// It keeps the totals, the backorders, and the units of each location other than [`DEFAULT_LOCATION`]. The default location has the rest,
-/// so the totals cannot disagree with the locations, and a shop with one warehouse stores nothing about them.
+/// It stores the totals, the backorders, and the units at each location other than
+/// [`DEFAULT_LOCATION`]. The default location's units are whatever remains of the totals. So the
+/// totals always agree with the locations, and a shop with one warehouse stores nothing per
+/// location.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct StockRow {
@@ -25,7 +27,7 @@ pub struct StockRow {
     pub reserved: i64,
     /// The part of `reserved` that is paid for and not shipped yet.
     pub confirmed: i64,
-    /// Number of movements of this SKU.
+    /// Version of the row. Each movement raises it by one.
     pub version: i64,
     /// Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported.
     pub low_stock: i64,
@@ -35,12 +37,15 @@ pub struct StockRow {
     pub backorder_limit: i64,
     /// Whether `backorder_limit` was set, even if to 0.
     pub has_backorder_limit: bool,
-    /// Whether `backorder_limit` is a one-time allotment, which every rise of `on_hand` lowers. Otherwise each delivery makes room for new
-    /// backorders.
+    /// Whether `backorder_limit` is a one-time allotment, which shrinks as units arrive. With a
+    /// limit of 20, a delivery of 15 lowers it to 5. Otherwise the limit stays, and each delivery
+    /// makes room for new backorders.
     pub preorder: bool,
-    /// Units by which counts have lowered the preorder allotment since it was set, and whose arrival has not been reported yet.
+    /// For a preorder: extra units that counts have found, and whose delivery has not been reported
+    /// yet. They have already lowered the allotment, so the late report must not lower it again.
     pub counted_arrivals: i64,
-    /// Units that counts have missed since the preorder allotment was set, and whose departure has not been reported yet.
+    /// For a preorder: units that counts have found missing, and whose shipment or loss has not
+    /// been reported yet.
     pub counted_departures: i64,
     /// When the merchant expects the next delivery. No decision depends on it.
     pub restock_expected_at: Option<Timestamp>,
@@ -48,20 +53,25 @@ pub struct StockRow {
     pub safety_stock: i64,
     /// Whether `safety_stock` was set for this SKU. Otherwise it is a copy of the [default](crate::DefaultThreshold).
     pub has_own_safety_stock: bool,
-    /// The version of the last reported fact, such as a count, that left the SKU [short](StockRow::shortages); 0 if it is not short. The
-    /// database rejects a shortage that is not declared in this way.
+    /// The version of the last report, such as a count, that left the SKU
+    /// [short](StockRow::shortages); 0 if it is not short. The database rejects a shortage without
+    /// this marker, as a safeguard against overselling.
     pub shortage_version: i64,
     /// The promised units that have no location yet. Their `on_hand` is 0.
     pub backorders: Units,
     /// The units at locations that are not sellable, by code. They are in none of the totals.
     pub unsellable: BTreeMap<String, i64>,
-    /// The version at which the SKU was last given up, because its product was renamed or deleted; 0 if that never happened. Lines record
-    /// it, so that an old order cannot take or return units of a later product with the same SKU.
+    /// Distinguishes the products that have used this SKU over time. It is the row's version when a
+    /// product last stopped using the SKU, through a rename or deletion, or 0 if none has.
+    ///
+    /// Reservation lines record it, so that an old order cannot ship or return units of a later
+    /// product with the same SKU.
     pub epoch: i64,
     /// The latest [imported](crate::Reservation::imported) reservation of this SKU.
     pub imported_reservation: Option<Uuid>,
-    /// The units at other sellable locations than the default one, by code. A location that has run out keeps its entry, and so
-    /// does a deleted one until the row has 64 entries.
+    /// The units at sellable locations other than the default one, by code. An entry remains when
+    /// its location runs out. Entries of deleted locations are dropped only once there are more
+    /// than 64 entries.
     pub elsewhere: BTreeMap<String, Units>,
     /// Whether the default location has ever received units. For any location, use [`StockRow::was_stocked`].
     pub default_stocked: bool,
@@ -168,7 +178,8 @@ impl StockRow {
         self.total().available()
     }
 
-    /// The units at a sellable location, or at [`BACKORDER`]. Any other location has none here, so that no promise can rely on it.
+    /// The units at a sellable location, or at [`BACKORDER`]. For a location that is not sellable,
+    /// it returns zeros, because those units cannot be promised.
     #[must_use]
     pub fn at(&self, place: &str) -> Units {
         match place {
@@ -211,13 +222,16 @@ impl StockRow {
         }
     }
 
-    /// The places at which more is promised than there is, with the number of missing units. [`BACKORDER`] stands for the whole SKU, and
-    /// has the units that exceed the backorder limit.
+    /// Lists each location that has promised more units than it has, with the number missing.
+    ///
+    /// If the SKU as a whole has promised more than its stock plus its backorder limit, that excess
+    /// is listed under [`BACKORDER`].
     pub fn shortages(&self) -> impl Iterator<Item = (&str, i64)> {
         self.lacking(|units| units.reserved)
     }
 
-    /// Like [`StockRow::shortages`], but without the carts. They take nothing from an order, because they could not be confirmed.
+    /// Like [`StockRow::shortages`], but counts only confirmed units. Carts cannot take units from
+    /// an order, because their confirmation would be refused.
     pub fn shortages_of_orders(&self) -> impl Iterator<Item = (&str, i64)> {
         self.lacking(|units| units.confirmed)
     }
@@ -247,8 +261,8 @@ impl StockRow {
         (self.backorder_limit + self.available().min(0)).max(0)
     }
 
-    /// Available units beyond the safety stock; 0 or more. A SKU that takes backorders keeps none back, since it even sells units that it
-    /// does not have.
+    /// Available units minus the safety stock; 0 or more. The safety stock does not apply to a SKU
+    /// that allows backorders.
     #[must_use]
     pub fn offerable_from_stock(&self) -> i64 {
         let kept = if self.backorder_limit > 0 {
@@ -308,7 +322,8 @@ impl StockRow {
     }
 }
 
-/// The stock level, for which the safety stock does not count as available. The change feed announces when it changes.
+/// A coarse stock status, such as low or sold out. The safety stock does not count as available
+/// here. The change feed announces each change of level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Level {
     /// No unit is available, and none can be backordered.

@@ -12,7 +12,8 @@ use utoipa::ToSchema;
 use super::held_line::is_zero;
 use super::{HeldLine, Reservation, State};
 
-/// What has become of the units of an order's line. For a bundle, it counts whole bundles.
+/// How many units of an order's line were ordered, canceled, shipped and returned. For a bundle, it
+/// counts whole bundles.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LineTotals {
     /// The SKU with which the line was confirmed, even if the product has another one by now.

@@ -14,7 +14,8 @@ use super::calendar::seconds;
 use super::{Calendar, Day, SalesProgress};
 use crate::retention::MIN_RETENTION;
 
-/// Number of days on sale that are kept: four weeks, so that each day of the week has the same weight.
+/// Number of days in stock over which a SKU's sales rate is measured. Four weeks give each weekday
+/// the same weight.
 pub const RATE_DAYS: i64 = 28;
 /// Largest number of days that are kept for a SKU which is on sale only for moments.
 const MAX_DAYS: u8 = 90;

@@ -16,7 +16,8 @@ use crate::locked_rows::LOCK_WAIT;
 use crate::model::{Outcome, Refusal, StockRow};
 use crate::request::{Configure, Count, check_reason};
 
-/// Number of counts in a transaction of [`Stock::count`]. Buyers of these SKUs wait for it.
+/// Number of counts that [`Stock::count`] applies in one transaction. Buyers of these SKUs have to
+/// wait until it commits.
 pub const COUNT_CHUNK: usize = 500;
 /// Number of times that a call halves its lines to isolate a lock without a visible holder. Each costs a wait for the lock.
 const MAX_SPLITS: u32 = 50;
@@ -26,7 +27,7 @@ const MAX_SPLITS: u32 = 50;
 pub enum Counted {
     /// The row after its new movement.
     Changed(StockRow),
-    /// The row has the counted units already.
+    /// The quantity on hand already matched the count.
     Unchanged(StockRow),
     /// The location does not have the expected units.
     Conflict(StockRow),
@@ -48,7 +49,7 @@ pub struct RowChange {
     pub before: StockRow,
     /// The row afterwards.
     pub after: StockRow,
-    /// The count times that the command has replaced.
+    /// The times of the last counts before this command.
     pub earlier_counts: CountTimes,
 }
 
@@ -66,12 +67,15 @@ struct Waits {
 impl Stock {
     /// Sets the quantity on hand of many SKUs, and returns a result for each count. Each change is a movement with the `reason`.
     ///
-    /// Without `tx`, every [`COUNT_CHUNK`] counts are a transaction. With it, the caller should commit after as many, because the rows
-    /// stay locked. A row that another client keeps locked until the deadline fails only its own count.
+    /// Without `tx`, it commits after every [`COUNT_CHUNK`] counts. With `tx`, pass no more than
+    /// that before you commit, because the rows stay locked until then. If another client keeps a
+    /// row locked until the deadline, only that row's count fails.
     ///
     /// # Errors
-    /// [`StockError::Invalid`] for the reason, or [`StockError::Store`]. Without `tx`, a part of the counts may be stored then. An unknown
-    /// commit is not repeated, because that could undo a shipment in between. Counts with a `counted_at` are safe to send again.
+    /// [`StockError::Invalid`] for an invalid `reason`, or [`StockError::Store`]. Without `tx`,
+    /// some of the counts may already be stored. If the outcome of a commit is unknown, it is not
+    /// retried, because that could undo a shipment made in between. Counts with a `counted_at` are
+    /// safe to send again.
     pub async fn count(
         &self,
         counts: &[Count],
@@ -188,7 +192,8 @@ impl Stock {
         self.command(action, None)
     }
 
-    /// Like [`Stock::configure`] for up to [`COUNT_CHUNK`] SKUs, with the statements of one. Returns a result for each of them.
+    /// Like [`Stock::configure`] for up to [`COUNT_CHUNK`] SKUs in a single batch. Returns a result
+    /// for each SKU.
     ///
     /// # Errors
     /// [`StockError::Invalid`] or [`StockError::Store`].

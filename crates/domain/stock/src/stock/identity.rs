@@ -14,8 +14,8 @@ use crate::request::check_sku;
 const ORDER_PAGE: u32 = 200;
 
 impl Stock {
-    /// Makes a SKU a bundle with these contents of one unit, or a single product again if there are none. Existing reservations keep
-    /// the contents that they were made with.
+    /// Makes a SKU a bundle, one unit of which contains these components. An empty list makes it a
+    /// single product again. Existing reservations keep the components that they were made with.
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::HasUnits`], [`Refusal::IsComponent`], [`Refusal::NestedBundle`] or
@@ -42,12 +42,17 @@ impl Stock {
             .await?)
     }
 
-    /// Promises unshipped orders their units of SKUs that were [not counted](crate::StockConfig::uncounted) so far, so that the next
-    /// count does not put these units on sale. Call it in the transaction that changes the switch. Repeating it changes nothing.
+    /// Reserves units for the unshipped orders of SKUs that were
+    /// [uncounted](crate::StockConfig::uncounted) until now. Call it in the transaction that turns
+    /// on stock tracking for them. Repeating it changes nothing.
     ///
-    /// The units become backorders, beyond the limit if necessary. Carts need no call, because they follow the switch when they are
-    /// confirmed. Payments for these SKUs wait until the transaction ends, so that none is missed. This reads all unshipped orders, so it is
-    /// not meant for the path of a sale.
+    /// Say that five mugs were sold without tracking, and are still on the shelf. Without this
+    /// call, the first count would put them on sale again.
+    ///
+    /// The units become backorders, even beyond the backorder limit. Carts are not affected, and
+    /// reserve their units when they are confirmed. Confirmations for these SKUs wait until the
+    /// transaction ends, so that no order is missed. This reads all unshipped orders, so do not
+    /// call it during checkout.
     ///
     /// # Errors
     /// [`StockError::Store`]. After a conflict, run the transaction again. [`StoreError::Config`] if its isolation level is above
@@ -96,7 +101,8 @@ impl Stock {
         }
     }
 
-    /// Lists the SKUs of the bundles that contain a SKU, in order. It reads all bundles, so it is not meant for the path of a sale.
+    /// Lists the SKUs of the bundles that contain a SKU, in order. It reads all bundles, so do not
+    /// call it during checkout.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -108,8 +114,11 @@ impl Stock {
         Ok(self.engine.backend.bundles_of(tx, sku).await?)
     }
 
-    /// Moves the units at all locations, the confirmed orders, the settings and the components of a SKU to another one, and renames it in
-    /// its bundles. Without another SKU, the units are written off. So are units that an earlier product has left at the other SKU.
+    /// Moves everything from the SKU `from` to the SKU `to`: its units at all locations, confirmed
+    /// orders, settings and components. Bundles that contain it are updated too.
+    ///
+    /// If `to` is `None`, the units are written off. Any units that an earlier product has left
+    /// under `to` are written off as well.
     ///
     /// Returns the row of `from` as it was before. The rows stay locked until the transaction ends.
     ///

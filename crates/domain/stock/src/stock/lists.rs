@@ -29,7 +29,9 @@ pub struct Page<T, C> {
 }
 
 impl<T, C> Page<T, C> {
-    /// Keeps the first `limit` items of a range of rows. Each row has its cursor, and its item unless a filter rejects it.
+    /// Builds a page of up to `limit` items from scanned rows. Each row is a cursor and its item,
+    /// or `None` if a filter rejected it. `has_more` says whether more rows follow the scanned
+    /// ones.
     pub fn of(rows: impl IntoIterator<Item = (C, Option<T>)>, limit: u32, has_more: bool) -> Self {
         let mut page = Self {
             items: Vec::new(),
@@ -54,13 +56,19 @@ pub struct ReservationFilter {
     pub state: Option<State>,
     /// The reference.
     pub reference: Option<String>,
-    /// A part of the reference, with ASCII letters in any case. It is looked for in the latest 50,000 reservations, unshipped orders and
-    /// carts. An older reservation is found by its whole reference, if that is as given, in lowercase or in uppercase.
+    /// Text to find anywhere in the reference, ignoring ASCII case.
+    ///
+    /// It searches the latest 50,000 reservations, unshipped orders and carts. An older reservation
+    /// is found only by its complete reference, spelled as given, all in lowercase or all in
+    /// uppercase.
     pub search: Option<String>,
     /// The SKU of a line or of a bundle's component.
     pub sku: Option<String>,
-    /// The code of a location that has units of the reservation, or of its `sku` if that is set. With the state [`State::Confirmed`], only
-    /// unshipped units count. Backorders and uncounted lines belong to the [locations](Reservation::locations) that the reservation lists.
+    /// Code of a location at which the reservation has units. If `sku` is set, they must be units
+    /// of that SKU, and with the state [`State::Confirmed`], they must be unshipped.
+    ///
+    /// Backordered units and uncounted lines have no location, so they match any in
+    /// [`Reservation::locations`].
     pub location: Option<String>,
     /// Whether to list only reservations with unshipped units at a place that is [short](StockRow::shortages).
     pub only_short: bool,
@@ -152,7 +160,8 @@ impl Stock {
         Ok(Page::of(rows, limit, false))
     }
 
-    /// Lists up to 100 previous SKUs of the product that has this SKU now, the latest first. Its history continues in their movements.
+    /// Lists up to 100 previous SKUs of the product that currently has this SKU, the latest first.
+    /// Read their movements to get the product's earlier history.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -160,15 +169,18 @@ impl Stock {
         Ok(self.engine.backend.former_skus(sku).await?)
     }
 
-    /// Lists up to `limit` reservations, newest first. Three lists without a reference or a search have their own order:
+    /// Lists up to `limit` reservations, newest first. Without a `reference` or a `search`, three
+    /// filters change the order:
     ///
-    /// * Confirmed reservations come oldest first, as a warehouse ships them.
-    /// * Short ones come newest first, as a merchant cancels them: the orders, and then the carts.
-    /// * Held ones, unless filtered by a counted SKU, are ordered by their expiry, the latest first. One that gets a new lifetime between
-    ///   two pages can be missing or repeated.
+    /// * Confirmed reservations come oldest first, the order in which a warehouse ships them.
+    /// * With `only_short`, orders come first and then carts, each newest first, the order in which
+    ///   a merchant would cancel them.
+    /// * Held reservations are sorted by expiry, the latest first, unless they are filtered by a
+    ///   counted SKU. A cart that is extended between two pages can be skipped or repeated.
     ///
-    /// Other lists with a counted SKU are found in its ledger, including that of its previous SKUs, so they lack reservations that have never
-    /// held its units. A reservation whose line was removed and added again can be on two of their pages.
+    /// Other lists that are filtered by a counted SKU are read from its ledger, including that of
+    /// its previous SKUs. They therefore omit reservations that never held units of it. A
+    /// reservation whose line was removed and added again can appear on two pages.
     ///
     /// # Errors
     /// [`StockError::Invalid`] or [`StockError::Store`].

@@ -10,7 +10,8 @@ use crate::model::{Outcome, Refusal, Reservation, State, StockRow};
 use crate::request::{Configure, check_key};
 
 impl Stock {
-    /// Reads the stored outcome of each idempotency key, without locks. A key of another request has [`Refusal::KeyReused`].
+    /// Reads the stored outcome of each idempotency key, without locks. A key that was used for a
+    /// different request yields [`Refusal::KeyReused`].
     ///
     /// # Errors
     /// [`StockError::Invalid`] or [`StockError::Store`].

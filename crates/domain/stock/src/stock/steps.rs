@@ -64,7 +64,8 @@ impl Stock {
 
     /// Records a shipment, which lowers `on_hand` and `confirmed` together. The rest of the order stays confirmed.
     ///
-    /// A held or expired cart is confirmed as a whole in the same transaction, so a till needs only this call.
+    /// A held or expired cart is first confirmed in full, in the same transaction, so a point of
+    /// sale needs only this call.
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::Insufficient`] if a named line cannot ship, or if nothing can, or with
@@ -86,9 +87,11 @@ impl Stock {
             .await
     }
 
-    /// Takes back shipments that were recorded by mistake, the latest first. Their units are confirmed again, so none becomes available.
+    /// Reverses shipments that were recorded by mistake, the latest first. Their units return to
+    /// the order as confirmed, and do not become available to others.
     ///
-    /// It restores what the shipments took from `on_hand`, unless their location was counted since. That can leave the SKU short.
+    /// The units are added back to `on_hand`, unless their location has been counted since, because
+    /// that count already found them. In that case the SKU can become short.
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::Settled`] for a released order, with [`Refusal::NothingShipped`], or with

@@ -29,8 +29,9 @@ struct Page {
 impl Stock {
     /// Ends up to `limit` reservations that have expired by the database's clock. Returns their number.
     ///
-    /// Reservations of stock that another client has locked stay for a later call. A reservation that the database rejects is
-    /// logged, and tried again after a minute or more. Until then it does not count towards the `limit`.
+    /// It skips reservations whose stock rows another client has locked, and leaves them for a
+    /// later call. If the database rejects the expiry of a reservation, that is logged and retried
+    /// after a minute or more. Until then, that reservation does not count toward the `limit`.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -130,7 +131,8 @@ impl Stock {
         Ok(age)
     }
 
-    /// Deletes up to some thousand expired outcomes of keyed requests. Returns their number.
+    /// Deletes up to a few thousand expired idempotency keys with their outcomes, and returns how
+    /// many it deleted.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -138,7 +140,8 @@ impl Stock {
         Ok(self.engine.backend.prune_requests().await?)
     }
 
-    /// Reads up to `limit` rows after a SKU, in the order of their SKUs. The empty text is before all SKUs.
+    /// Reads up to `limit` rows that sort after `sku`, in SKU order. Pass an empty string to start
+    /// at the beginning.
     ///
     /// # Errors
     /// [`StockError::Store`].
