@@ -20,9 +20,11 @@ const SHARED_PART: u32 = 2;
 /// Distance from a deadline at which the precise clock is used. It is ten times the error of [`Clock::coarse_us`].
 const MARGIN_US: u64 = 100_000;
 
-/// Values by key, with one load for each key at a time. Cheap to clone.
+/// An in-process cache that is invalidated by the database's change feed. Cheap to clone.
 ///
-/// A value is returned only while the change feed is followed. Otherwise each call loads it.
+/// Concurrent requests for the same key share one load, which prevents a cache stampede. Cached
+/// values are used only while an [`Invalidator`](crate::Invalidator) follows the feed. Otherwise
+/// every call loads its value.
 pub struct Cache<K, V, E>(Arc<Inner<K, V, E>>);
 
 struct Inner<K, V, E> {
@@ -56,7 +58,8 @@ where
     V: Clone + Send + Sync + 'static,
     E: Send + Sync + 'static,
 {
-    /// Creates an empty cache. `bytes` returns the size of a key and its value. `entropy` is not used for secrets.
+    /// Creates an empty cache. `bytes` returns the size of a key and its value. `entropy`
+    /// randomizes when entries are reloaded, and need not be secure.
     pub fn new(
         config: CacheConfig,
         bytes: fn(&K, &V) -> usize,
@@ -89,7 +92,7 @@ where
 
     /// Returns the value of a key, and calls `load` if there is no usable entry.
     ///
-    /// A load runs in a task of its own, and keeps its resources until it ends, also if all its callers are gone.
+    /// The load runs in its own task, and continues even if all its callers are canceled.
     ///
     /// # Errors
     /// The error of `load`, which all waiting callers share. [`Cache::get_stale`] may have a value to return instead.
@@ -110,8 +113,11 @@ where
         Ok(cached)
     }
 
-    /// Like [`Cache::get`], but waits only for `max_wait` if [`Cache::get_stale`] has a value for `stale`, and then returns that value.
-    /// The load continues for later callers.
+    /// Like [`Cache::get`], but falls back to a stale value if the load takes longer than
+    /// `max_wait`. The load continues for later callers.
+    ///
+    /// `stale` says which stale values are acceptable, as for [`Cache::get_stale`]. If there is
+    /// none, the call waits for the load.
     pub async fn get_or_stale<F>(
         &self,
         key: &K,
@@ -168,8 +174,11 @@ where
         self.find(key, need, &load)
     }
 
-    /// Returns the entry of a key as [`Source::Stale`], instead of the error of a load. The entry can be expired, and outdated unless
-    /// `need` is [`Need::Current`]. It is never further behind the database than the limit of the [`FeedAge`].
+    /// Returns a key's entry as [`Source::Stale`], for use after a load has failed.
+    ///
+    /// The entry may be past its TTL. Unless `need` is [`Need::Current`], it may also be outdated
+    /// by a known change. It is never further behind the database than the `stale_for` of
+    /// [`FeedAge::new`].
     pub fn get_stale(&self, key: &K, need: Need) -> Option<Cached<V>> {
         let inner = &*self.0;
         let entry = inner.table.get(key)?;
@@ -178,9 +187,11 @@ where
         Some(cached(entry, source))
     }
 
-    /// Returns the result of a pure function, and keeps it in the memory of this cache, where it competes with the loaded values.
+    /// Caches the result of a pure function, such as a page converted to another currency. It
+    /// counts toward the same memory limit as the loaded values.
     ///
-    /// The key must identify all inputs of `compute`, because the result neither expires nor follows the feed. It never goes to Redis.
+    /// The key must identify all inputs of `compute`, because the result never expires and the
+    /// change feed does not invalidate it. It is never stored in Redis.
     pub fn memoize(&self, key: K, compute: impl FnOnce() -> Result<V, E>) -> Result<V, E> {
         let inner = &*self.0;
         if let Some(entry) = inner.table.get(&key) {
@@ -194,7 +205,8 @@ where
         Ok(value)
     }
 
-    /// Runs a load within the bound of all loads, and does not store its value. Like every load, it outlives its caller.
+    /// Runs a load without caching its value. It counts toward [`CacheConfig::max_loads`] and, like
+    /// every load, continues if its caller is canceled.
     pub async fn bypass<F>(&self, load: F) -> Result<Cached<V>, Arc<E>>
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
@@ -214,7 +226,8 @@ where
         Ok(Cached { value, source })
     }
 
-    /// Loads the value of a key if there is no usable entry. Unlike [`Cache::get`], this does not count as a read.
+    /// Loads a key's value ahead of time, unless it is cached already. Unlike [`Cache::get`], this
+    /// does not count as a read in the metrics.
     pub async fn warm<F>(&self, key: &K, load: impl Fn() -> F) -> Result<(), Arc<E>>
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
@@ -239,7 +252,11 @@ where
         }
     }
 
-    /// Removes an entry after a change by this transaction, and detaches the load of its key: its result is not stored.
+    /// Removes a key that the database transaction with this number has changed. Call it for each
+    /// change that the feed delivers.
+    ///
+    /// A load of the key that is in progress may have read the old value, so its result is not
+    /// stored.
     pub fn forget(&self, key: &K, transaction: u64) {
         if let Some(shared) = self.0.shared.get() {
             shared.record(Some(key), transaction, &self.0.feed);
@@ -247,7 +264,10 @@ where
         self.0.table.forget(key);
     }
 
-    /// Outdates all entries and detaches all loads, after a change of all values by this transaction.
+    /// Marks all entries as outdated, after a transaction that may have changed any value.
+    ///
+    /// Callers with [`Need::Recent`] still get them for a grace period while they are reloaded.
+    /// Loads that are in progress count as outdated too.
     pub fn forget_all_after(&self, transaction: u64) {
         if let Some(shared) = self.0.shared.get() {
             shared.record(None, transaction, &self.0.feed);
@@ -255,8 +275,8 @@ where
         self.outdate_entries();
     }
 
-    /// Like [`Cache::forget_all_after`], for a change that the feed has not delivered yet. As after [`Cache::evict`], no value in Redis
-    /// is used until the feed was read again.
+    /// Like [`Cache::forget_all_after`], for a change that the feed has not delivered yet. Redis is
+    /// bypassed until the feed has been read again, as after [`Cache::evict`].
     pub fn outdate(&self) {
         self.distrust_shared();
         self.outdate_entries();
@@ -271,22 +291,25 @@ where
         });
     }
 
-    /// Like [`Cache::forget_all_after`], but no entry remains to be returned as [`Source::Stale`].
+    /// Like [`Cache::forget_all_after`], but removes the entries, so that they cannot even be
+    /// returned as [`Source::Stale`].
     pub fn remove_all_after(&self, transaction: u64) {
         self.forget_all_after(transaction);
         self.0.table.clear();
         self.0.observed.size(self.0.table.size());
     }
 
-    /// Removes an entry and detaches its load, after a change that the feed has not delivered yet. The transaction of the change is
-    /// unknown, so no value in Redis is used until the feed was read again.
+    /// Like [`Cache::forget`], for a change that the feed has not delivered yet.
+    ///
+    /// Without the change's transaction number, the cache cannot tell which values in Redis are
+    /// outdated. So it bypasses Redis until the feed has been read again.
     pub fn evict(&self, key: &K) {
         self.distrust_shared();
         self.0.table.forget(key);
     }
 
-    /// Outdates all entries without a grace period, after a change that the feed has not delivered yet. From now on they are returned
-    /// only as [`Source::Stale`]. As after [`Cache::evict`], no value in Redis is used until the feed was read again.
+    /// Like [`Cache::outdate`], but without a grace period: from now on, the entries are returned
+    /// only as [`Source::Stale`].
     pub fn make_stale(&self) {
         self.distrust_shared();
         let table = &self.0.table;
@@ -295,7 +318,8 @@ where
         table.end_grace();
     }
 
-    /// Like [`Cache::evict`] for all keys, after unknown changes. No entry remains to be returned as [`Source::Outdated`].
+    /// Removes all entries, when it is unknown what has changed. This is [`Cache::evict`] for every
+    /// key, so there is no grace period.
     pub fn forget_all(&self) {
         self.distrust_shared();
         self.0.table.clear();
@@ -308,7 +332,7 @@ where
         }
     }
 
-    /// Returns the value of a key if the cache has one without a known change.
+    /// Returns a key's cached value if no known change has outdated it. It never starts a load.
     pub fn peek(&self, key: &K) -> Option<V> {
         let inner = &*self.0;
         let now = inner.clock.monotonic();
@@ -317,7 +341,8 @@ where
         source.map(|_| entry.value)
     }
 
-    /// Whether only a new load can provide the value of a key: there is no entry, not even a stale one, no load to join, and no Redis.
+    /// Whether a request for this key is certain to need a new load: the key has no entry (not even
+    /// a stale one) and no load in progress, and the cache does not use Redis.
     pub fn must_load(&self, key: &K) -> bool {
         let table = &self.0.table;
         self.0.shared.get().is_none() && table.get(key).is_none() && !table.is_loading(key)

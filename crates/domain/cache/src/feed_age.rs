@@ -6,7 +6,8 @@ use stanchion_store::feed::Transactions;
 
 use crate::shared::ReadRange;
 
-/// Time since this process has read the whole change feed, and its position. They decide whether values can be returned.
+/// Tracks how long ago this process last caught up with the change feed. Caches use it to decide
+/// whether their entries can still be trusted.
 #[derive(Debug)]
 pub struct FeedAge {
     /// Start of the last complete read in microseconds, plus 1; 0 if the feed is not followed.
@@ -28,8 +29,9 @@ pub enum FeedState {
 }
 
 impl FeedAge {
-    /// Creates the age of a feed that is not followed yet. It is current for `current_for` after a read, and then stale for
-    /// `stale_for`.
+    /// Creates a tracker for a feed that is not followed yet. After each complete read, the feed is
+    /// [current](FeedState::Current) for `current_for`, and then [stale](FeedState::Stale) until
+    /// `stale_for` has passed since that read.
     pub fn new(current_for: Duration, stale_for: Duration) -> Self {
         Self {
             read_at: AtomicU64::new(0),
@@ -39,7 +41,7 @@ impl FeedAge {
         }
     }
 
-    /// Records a complete read that began at this monotonic time.
+    /// Records that the feed was read to its end, by a read that began at this monotonic time.
     pub fn confirm(&self, began: Duration) {
         let began = u64::try_from(began.as_micros()).unwrap_or(u64::MAX - 1);
         self.read_at.store(began + 1, Ordering::Release);

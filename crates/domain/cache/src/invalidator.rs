@@ -15,7 +15,8 @@ const TOLERANCE: Duration = Duration::from_secs(1);
 /// Number of changes that a new server reads if it shares values in Redis.
 const HISTORY: usize = 20_000;
 
-/// Passes the changes of the feed to the caches of a process, and tells them how fresh they are. Cheap to clone.
+/// Follows the change feed for all caches of a process. It passes each change on to them, and tells
+/// them how far behind they may be. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Invalidator {
     store: Store,
@@ -34,13 +35,17 @@ pub enum Changes<'a> {
 }
 
 impl Invalidator {
-    /// Creates an invalidator that has not started yet. Entries can be used for `stale_if_error` after the last successful read.
+    /// Creates an invalidator, which starts with [`Invalidator::follow`]. If the feed becomes
+    /// unreadable, caches keep serving their entries for `stale_if_error` after the last successful
+    /// read.
     pub fn new(store: &Store, stale_if_error: Duration) -> Self {
         Self::starting(store, stale_if_error, Start::Now)
     }
 
-    /// Like [`Invalidator::new`], for caches that share values in Redis. It begins with the newest changes, so that a
-    /// new server can use the values that were stored after the first of them.
+    /// Like [`Invalidator::new`], for caches that share values in Redis.
+    ///
+    /// It starts by reading the last 20,000 changes. A new server can then tell which values in
+    /// Redis are still current, even if they were stored before it started.
     pub fn sharing(store: &Store, stale_if_error: Duration) -> Self {
         Self::starting(store, stale_if_error, Start::Newest(HISTORY))
     }
@@ -55,7 +60,7 @@ impl Invalidator {
         }
     }
 
-    /// Time since the last successful read, for [`Cache::new`](crate::Cache::new).
+    /// Returns the [`FeedAge`] to pass to [`Cache::new`](crate::Cache::new).
     pub fn age(&self) -> Arc<FeedAge> {
         Arc::clone(&self.age)
     }
@@ -71,11 +76,13 @@ impl Invalidator {
         self.follow_with(apply, |_: &[Entry]| ready(Ok(()))).await
     }
 
-    /// Like [`Invalidator::follow`], for entries that do not name the keys that they outdate. After `apply` has seen a page of entries,
-    /// `look_up` can query the database and forget further keys.
+    /// Like [`Invalidator::follow`], for changes that do not say which cache keys they affect.
+    /// After `apply` has seen a page of changes, `look_up` can query the database for those keys
+    /// and remove them.
     ///
-    /// The page counts as read only when `look_up` has succeeded. After an error, both functions get the same entries again. Meanwhile
-    /// [`Invalidator::catch_up`] fails, and the caches become stale as if the feed could not be read.
+    /// A page counts as read only once `look_up` has succeeded. If it fails, both functions get the
+    /// same page again. Until then, [`Invalidator::catch_up`] fails, and the caches go stale as if
+    /// the feed were unreadable.
     ///
     /// # Errors
     /// Errors of the database at the start.
@@ -105,8 +112,11 @@ impl Invalidator {
         }
     }
 
-    /// Waits until the changes that are committed now are applied. One read of the feed serves all waiting callers. Returns
-    /// immediately if the feed is not followed, because the caches are not used then.
+    /// Waits until every change committed so far has been applied to the caches. Call it between a
+    /// commit and its response, so that clients read their own writes.
+    ///
+    /// Concurrent callers share one read of the feed. It returns immediately if the feed is not
+    /// followed, because the caches are not used then.
     ///
     /// # Errors
     /// If the feed cannot be read in time.

@@ -7,23 +7,27 @@ pub struct CacheConfig {
     pub name: &'static str,
     /// Maximum size of all entries in bytes.
     pub max_bytes: u64,
-    /// Time after which an entry is loaded again. Each entry gets up to 10 % less, so that entries do not expire together.
+    /// Time after which an entry is loaded again. It is shortened by a random amount of up to 10%,
+    /// so that entries do not all expire together.
     pub ttl: Duration,
-    /// Grace period of an entry that [`Cache::forget_all_after`](crate::Cache::forget_all_after) has outdated, counted from that change.
-    /// The entry is returned for [`Need::Recent`] while one load replaces it. Zero for never.
+    /// Grace period after [`Cache::forget_all_after`](crate::Cache::forget_all_after), counted from
+    /// the change. During it, callers with [`Need::Recent`] get the outdated entry while it is
+    /// reloaded in the background. Zero turns this off.
     pub max_outdated: Duration,
     /// Maximum number of concurrent loads.
     pub max_loads: usize,
 }
 
-/// Requirement of a caller.
+/// How fresh a caller needs a value to be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
-    /// No change of the value has been read since its load began.
+    /// The value must include every change that this process has read from the feed.
     Current,
-    /// Like `Current`, or outdated for less than [`CacheConfig::max_outdated`].
+    /// The value may have been outdated for less than [`CacheConfig::max_outdated`]. It is then
+    /// reloaded in the background.
     Recent,
-    /// Like `Current`, or outdated for less than this time. An outdated entry causes no load until then.
+    /// The value may have been outdated for less than this time. Unlike with `Recent`, being
+    /// outdated does not start a reload during that time.
     Within(Duration),
 }
 
@@ -36,20 +40,22 @@ pub struct Cached<V> {
     pub source: Source,
 }
 
-/// Source of a value.
+/// Where a value came from, and how fresh it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
-    /// An entry without a known change.
+    /// From the cache, and no known change has outdated it.
     Hit,
-    /// An entry that a change may have outdated, within the grace period of the caller's [`Need`].
+    /// From the cache. A change may have outdated it, but within the grace period that the caller's
+    /// [`Need`] allows.
     Outdated,
-    /// An entry that may be outdated, because the change feed or the database cannot be read, or a load is slow. Contains the time by
-    /// which it can be behind: since the change that outdated it, or since the last successful read of the feed.
+    /// From the cache, as a fallback because the change feed or the database cannot be read, or a
+    /// load is slow. Contains how far it may be behind the database.
     Stale(Duration),
-    /// Redis, with all changes that this process knows.
+    /// From Redis. It includes every change that this process has read from the feed.
     Shared,
-    /// A load, which the cache has stored unless the key changed in the meantime.
+    /// Freshly loaded. It is now cached, unless its key changed during the load.
     Loaded,
-    /// A load that the cache could not store, because the feed is not followed or cannot be read.
+    /// Freshly loaded, but not cached, for example because the change feed is not followed or
+    /// cannot be read.
     Bypassed,
 }

@@ -33,19 +33,20 @@ const MAX_BYTES: usize = 4 << 20;
 /// Settings of a [`Redis`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RedisConfig {
-    /// Address.
+    /// Address of the Redis server, the Sentinels or the cluster.
     pub place: RedisAddress,
     /// Prefix of all keys.
     pub prefix: String,
-    /// Description of the values. Servers with another one do not use them.
+    /// Identifies the format of the values. Servers share values only if they have the same format,
+    /// so change it whenever the encoding changes.
     pub format: String,
-    /// Timeout for a response. Redis is not used for a second afterwards.
+    /// Timeout for a response. After a timeout, Redis is bypassed for one second.
     pub reply_within: Duration,
 }
 
 /// Connection to Redis for the values that servers share. Cheap to clone.
 ///
-/// Errors of Redis are misses: the callers load the values from the database.
+/// A Redis error counts as a cache miss, so the value is loaded from the database.
 #[derive(Clone)]
 pub struct Redis(Arc<Inner>);
 
@@ -89,7 +90,8 @@ impl Redis {
         })))
     }
 
-    /// Checks whether Redis can be reached, and returns remarks on settings that do not fit a cache.
+    /// Checks that Redis can be reached, and returns a warning for each of its settings that is
+    /// unsuitable for a cache.
     ///
     /// # Errors
     /// If Redis cannot be used.

@@ -25,13 +25,13 @@ const CHECK: usize = blake3::OUT_LEN;
 /// Size of a value without its content: the check, and a transaction.
 const HEADER: usize = CHECK + 8;
 
-/// Encoding of the keys and values of a cache.
+/// Functions that convert a cache's keys and values for storage in Redis.
 pub struct Codec<K, V> {
-    /// Writes a key. Different keys yield different strings.
+    /// Encodes a key. Different keys must yield different strings.
     pub key: fn(&K) -> String,
-    /// Writes a value.
+    /// Serializes a value.
     pub write: fn(&V) -> Vec<u8>,
-    /// Reads a value; `None` if it is invalid.
+    /// Deserializes a value; `None` if the bytes are invalid.
     pub read: fn(&Bytes) -> Option<V>,
 }
 
