@@ -24,9 +24,10 @@ pub(crate) const CACHED_MARKETS: usize = 128;
 pub(crate) type MarketId = (Arc<str>, i64);
 pub(crate) type MarketCache = Cache<MarketId, Arc<MarketColumns>>;
 
-/// The market of a query.
+/// A market to search in, such as a country with its own currency, prices and assortment.
 ///
-/// Only its key enters a [fingerprint](crate::Query::fingerprint), so a cursor survives a new rate.
+/// A query's [fingerprint](crate::Query::fingerprint) includes only the market's key, so cursors
+/// stay valid when its exchange rate changes.
 #[derive(Clone, Serialize)]
 pub struct Market {
     key: String,
@@ -36,7 +37,8 @@ pub struct Market {
     offer: Arc<dyn Fn(PriceInputs) -> Option<Offer> + Send + Sync>,
 }
 
-/// What a variant has of its own in one market. Amounts are in minor units of that market's currency.
+/// A variant's overrides for one market. Amounts are in minor units of that market's currency, such
+/// as cents.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OwnPrice {
     /// Price without a sale.
@@ -54,7 +56,7 @@ pub struct PriceInputs {
     pub price: i64,
     /// [`Variant::regular_price`](crate::Variant::regular_price).
     pub regular_price: i64,
-    /// Its entry for this market, or the default if it has none.
+    /// The variant's overrides for this market, or the default value if it has none.
     pub own: OwnPrice,
 }
 
@@ -68,8 +70,11 @@ pub struct Offer {
 }
 
 impl Market {
-    /// Creates a market whose key has no colon. `offer` returns `None` for a variant that is not for sale there. Its results are cached,
-    /// so a different function needs a higher `version`.
+    /// Creates a market. Its `key` must not contain a colon.
+    ///
+    /// `offer` computes a variant's price in this market, or returns `None` if it is not for sale
+    /// there. The results are cached by `version`, so raise that whenever the function changes, for
+    /// example with a new exchange rate.
     pub fn new(
         key: String,
         version: i64,

@@ -21,25 +21,28 @@ pub const MAX_FACET_VALUES: usize = 100;
 /// A product, as the index needs it. Each of its variants becomes a document.
 #[derive(Clone, Debug, Default)]
 pub struct Product {
-    /// Id. Of two equal matches, the one with the higher id comes first.
+    /// Id. If two products match equally well, the one with the higher id comes first.
     pub id: Uuid,
     /// Name for URLs.
     pub slug: String,
     /// Name.
     pub name: String,
-    /// The untranslated name, if `name` is a translation, which may have lost the brand. Its words count like those of a marketing tag.
+    /// The untranslated name, if `name` is a translation. It is searched too, in case the
+    /// translation omits the brand, but its words count only as much as a marketing tag.
     pub original_name: Option<String>,
-    /// Key for [`Sort::Name`].
+    /// Sort key for [`Sort::Name`], usually from [`alphabetical_key`](crate::alphabetical_key).
     pub name_key: String,
     /// Description, as plain text or HTML.
     pub description: String,
     /// Keys of its categories, without their ancestors. The first is the main one.
     pub categories: Vec<String>,
-    /// Values of the attributes that all variants have. A name can occur several times.
+    /// Attribute values that all its variants share. An attribute with several values is listed
+    /// once for each.
     pub attributes: Vec<Attribute>,
-    /// Whether a listing has an image for it.
+    /// Whether it has an image to show in a product list.
     pub has_image: bool,
-    /// Text that starts [`Hit::item`]. It is stored once, however many variants there are.
+    /// The first part of [`Hit::item`], such as the product's fields as JSON. The index stores it
+    /// once for all variants, and does not search it.
     pub item: String,
     /// Variants in order. Of several that match equally well, the first one represents the product.
     pub variants: Vec<Variant>,
@@ -52,27 +55,29 @@ pub struct Variant {
     pub sku: String,
     /// Barcode.
     pub barcode: Option<String>,
-    /// Text that adds to the product's description.
+    /// Description that is searched in addition to the product's.
     pub description: String,
-    /// Values that add to the product's attributes.
+    /// Attribute values that it has in addition to the product's.
     pub attributes: Vec<Attribute>,
     /// Price in minor units.
     pub price: i64,
     /// Whether a sale is in effect.
     pub is_on_sale: bool,
-    /// Price without a sale, which a market can convert.
+    /// Price without a sale, from which a market can derive its own.
     pub regular_price: i64,
-    /// What it has of its own in each market, by the market's key.
+    /// Overrides for individual markets, by market key.
     pub own_prices: BTreeMap<String, OwnPrice>,
-    /// Whether no market sells it, whatever its status.
+    /// Whether it is excluded from every [`Market`], regardless of its status.
     pub is_disabled: bool,
-    /// Whether its product would have an image in a market that sells only this variant.
+    /// Whether it has an image to show, its own or the product's. In a market, a product has an
+    /// image if any variant that is sold there has one.
     pub has_image: bool,
-    /// Status, which [`Query::statuses`] selects.
+    /// Status, such as `active`, to filter by with [`Query::statuses`].
     pub status: String,
-    /// Whether its availability is always [`u8::MAX`], whatever is set for its SKU.
+    /// Whether it is always in stock, like a download. Its availability is then [`u8::MAX`],
+    /// regardless of the value set for its SKU.
     pub is_always_available: bool,
-    /// Text that ends [`Hit::item`].
+    /// The second part of [`Hit::item`], which follows [`Product::item`].
     pub item: String,
 }
 
@@ -97,7 +102,7 @@ pub enum Sort {
     Newest,
     /// Highest popularity first.
     Popular,
-    /// The products of [`Query::featured`], and then like `Newest`.
+    /// The products in [`Query::featured`] first, and then the others as for `Newest`.
     Featured,
     /// By [`Product::name_key`].
     Name,
@@ -107,61 +112,76 @@ pub enum Sort {
     Price,
     /// Highest price first.
     PriceDescending,
-    /// Fewest [`Query::units`] first, added up over all variants. Products whose units are not counted come last.
+    /// Lowest stock first, by the sum of [`Query::units`] over a product's variants. Products whose
+    /// stock is not tracked come last.
     Stock,
-    /// Most units first. Products whose units are not counted come last here too.
+    /// Highest stock first. Products whose stock is not tracked come last here too.
     StockDescending,
 }
 
-/// A search. One variant must meet all its filters.
+/// A search request.
+///
+/// A product matches only if a single variant meets all filters. A shirt that comes in red S and
+/// blue M does not match "red and M".
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Query {
-    /// Any text. A blank one matches all products.
+    /// The search text. If it is blank, all products match.
     pub text: String,
-    /// Whether every product that contains the words is a hit. Otherwise weak matches, such as those in a description, are only
-    /// [`Results::similar`] if there are better ones.
+    /// Whether weak matches, such as words found only in a description, always count as hits. By
+    /// default, they go to [`Results::similar`] if there are better matches.
     pub includes_weak_matches: bool,
-    /// Whether the products that are hits even without `includes_weak_matches` are left out.
+    /// Whether to leave out the products that would be hits without `includes_weak_matches`. Set
+    /// both to get only the weak matches.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub excludes_strong_matches: bool,
-    /// Status of the variants that shoppers see. If a category's rule adds a variant with another one, that is a weak match.
+    /// The status of variants that shoppers can see, such as `active`. If it is set, a category's
+    /// rule adds variants with any other status only with `includes_weak_matches`.
     #[serde(skip)]
     pub public_status: Option<String>,
     /// Statuses of the variants that the caller may see. Other variants have no effect on the results.
     pub statuses: Vec<String>,
-    /// Accepted SKUs; empty for all.
+    /// Only variants with one of these SKUs match. An empty set does not filter.
     pub skus: BTreeSet<String>,
-    /// Accepted slugs; empty for all.
+    /// Only products with one of these slugs match. An empty set does not filter.
     pub slugs: BTreeSet<String>,
-    /// Accepted categories, including their descendants; empty for all. Each adds the matches of its own rule, but not of theirs.
+    /// Only products in one of these categories match. An empty set does not filter.
+    ///
+    /// A category contains the products that are assigned to it or to its subcategories, and those
+    /// that match its own [`Rule`]. The rules of subcategories do not count: if `sale` is a
+    /// subcategory of `men`, a product that only matches the rule of `sale` is not in `men`.
     pub categories: BTreeSet<String>,
-    /// Whether `categories` accepts only their assigned products.
+    /// Whether `categories` ignores their rules, and matches only assigned products.
     #[serde(skip)]
     pub ignores_category_rules: bool,
-    /// Accepted values of up to [`MAX_FILTERS`] attributes. The case of names and values is ignored.
+    /// Filters on up to [`MAX_FILTERS`] attributes, such as `color` to `red` and `blue`. A variant
+    /// needs one of the values of each attribute. Names and values are case-insensitive.
     pub attributes: BTreeMap<String, BTreeSet<String>>,
     /// Lowest price, inclusive.
     pub price_min: Option<i64>,
     /// Highest price, inclusive.
     pub price_max: Option<i64>,
-    /// Whether the availability must be above 0, or must be 0.
+    /// `true` for variants whose availability is above 0, and `false` for sold-out ones.
     pub in_stock: Option<bool>,
     /// Required value of [`Product::has_image`].
     pub has_image: Option<bool>,
     /// Required value of [`Variant::is_on_sale`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_sale: Option<bool>,
-    /// The range in which each of these attributes must have a number. They count toward [`MAX_FILTERS`].
+    /// Filters on numeric attributes, such as a `width` from 80 to 120. They count toward
+    /// [`MAX_FILTERS`].
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub ranges: BTreeMap<String, NumberRange>,
-    /// A further filter, which no facet ignores.
+    /// An additional filter. Unlike the filters in `attributes`, it also narrows the counts of a
+    /// facet on the same attribute.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rule: Option<Rule>,
-    /// The market whose prices and sales apply. Variants that it does not sell are invisible. Amounts in rules still mean
-    /// [`Variant::price`].
+    /// The market whose prices and sales apply. Variants that it does not sell are hidden. Price
+    /// conditions in rules still compare with [`Variant::price`], in the base currency.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub market: Option<Market>,
-    /// Any text that names the language. It only changes the [fingerprint](Query::fingerprint), because each language has its own index.
+    /// The language of the search, in any notation. It only goes into the
+    /// [fingerprint](Query::fingerprint) and does not affect matching, because each language has
+    /// its own index.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub locale: Option<String>,
     /// Order of the hits.
@@ -169,13 +189,14 @@ pub struct Query {
     /// The products that [`Sort::Featured`] puts first.
     #[serde(skip)]
     pub featured: Featured,
-    /// The stock by which [`Sort::Stock`] orders.
+    /// The stock quantities for [`Sort::Stock`] and [`Sort::StockDescending`].
     #[serde(skip)]
     pub units: Units,
-    /// Up to [`MAX_FACETS`] names of attributes. `category` counts categories, and `*` adds the most common attributes of the matches.
+    /// Attributes whose values to count, up to [`MAX_FACETS`]. The name `category` counts
+    /// categories, and `*` adds the attributes that are most common among the matches.
     #[serde(skip)]
     pub facets: Vec<String>,
-    /// End of the previous page.
+    /// The previous page's [`Results::next`], to continue after it.
     #[serde(skip)]
     pub after: Option<Cursor>,
     /// Number of hits that are skipped.
@@ -186,12 +207,13 @@ pub struct Query {
     pub limit: usize,
 }
 
-/// An order of products. It is not stored in the index, so a new one takes effect at once. Cheap to clone.
+/// A hand-picked order of products for [`Sort::Featured`]. It is not stored in the index, so a new
+/// order takes effect at once. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct Featured(Arc<HashMap<u128, i64>>);
 
 impl Featured {
-    /// Creates the order of these products.
+    /// Creates an order that lists these products as given.
     pub fn new(ids: &[Uuid]) -> Self {
         let last_first = ids.iter().rev().map(Uuid::as_u128);
         Self(Arc::new(last_first.zip(1..).collect()))
@@ -214,7 +236,8 @@ impl Query {
 
     /// Hashes everything that selects and orders the hits. A [`Cursor`] is valid only for a query with the same hash.
     ///
-    /// A new field must be left out unless it is set, so that cursors stay valid during an upgrade.
+    /// When you add a field to [`Query`], skip it in the serialization while it has its default
+    /// value. Otherwise an upgrade would invalidate all cursors.
     pub fn fingerprint(&self) -> [u8; 16] {
         let mut fingerprint = [0; 16];
         let hash = blake3::hash(&serde_json::to_vec(self).unwrap_or_default());
@@ -223,7 +246,8 @@ impl Query {
     }
 }
 
-/// The end of a page. It contains nothing that depends on the layout of an index, so it is valid on every server.
+/// The position after a page of hits, for pagination. It does not depend on the layout of an index,
+/// so any server can continue from it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cursor {
     pub(crate) plan: Plan,
@@ -289,27 +313,30 @@ pub(crate) struct Key<Name> {
     pub(crate) id: u128,
 }
 
-/// A page of a search.
+/// One page of search results.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Results {
     /// Hits in order.
     pub hits: Vec<Hit>,
     /// Number of hits on all pages.
     pub total: usize,
-    /// Products that meet the filters but match weakly or lack a word, best first. They fill the remaining places of the first page, and
-    /// count neither in the total nor in the facets.
+    /// Near misses, best first: products that pass the filters, but match only weakly or lack one
+    /// of the words. They fill up the first page if it has too few hits, and are not counted in the
+    /// total or the facets.
     pub similar: Vec<Hit>,
-    /// The values of filters that no visible product has, whatever the text and the other filters.
+    /// Filter values that no visible product has at all, such as a misspelled color. The text and
+    /// the other filters do not affect this.
     pub unmatched: BTreeSet<FilterValue>,
-    /// Whether no visible product matches the text, whatever the filters.
+    /// Whether the text alone, without the filters, matches no visible product.
     pub is_text_unmatched: bool,
-    /// Requested facets, in order. One for an attribute that no match has is empty.
+    /// The requested facets, in order. A facet is empty if no match has its attribute.
     pub facets: Vec<Facet>,
-    /// Prices of all matches without the price filter; `None` without a match.
+    /// Price range of all matches, ignoring the price filter; `None` if there are no matches.
     pub prices: Option<PriceRange>,
-    /// Words of the text with their corrections.
+    /// Corrected typos, such as `hodie` to `hoodie`.
     pub corrected: BTreeMap<String, String>,
-    /// Words that were left out, because no product has all words. Stop words such as `for` are optional, and are not listed.
+    /// Words that the search ignored because no product has all the words. Stop words such as `for`
+    /// are always optional, and are not listed.
     pub dropped: Vec<String>,
     /// [`Query::after`] of the next page; `None` on the last page.
     pub next: Option<Cursor>,
@@ -326,7 +353,8 @@ pub enum FilterValue {
     Category(String),
     /// A name in [`Query::attributes`], and one of its values.
     Attribute(String, String),
-    /// Any number in an attribute of [`Query::ranges`].
+    /// The name of an attribute in [`Query::ranges`]. It stands for any numeric value of that
+    /// attribute.
     AnyNumber(String),
 }
 
@@ -341,7 +369,8 @@ pub struct Hit {
     pub prices: PriceRange,
     /// Highest availability among the matching variants.
     pub availability: u8,
-    /// The indexes into [`Product::variants`] of all that [`Query::market`] sells, in ascending order; empty without a market.
+    /// The variants that [`Query::market`] sells, as ascending indexes into [`Product::variants`].
+    /// It is empty without a market.
     pub for_sale: Vec<usize>,
 }
 
@@ -402,7 +431,7 @@ impl NumberRange {
         Self { max, ..Self::ALL }
     }
 
-    /// Keeps only the numbers that are also in `other`.
+    /// Narrows this range to its intersection with `other`.
     pub fn narrow(&mut self, other: Self) {
         self.min = self.min.max(other.min);
         self.max = self.max.min(other.max);
@@ -413,25 +442,30 @@ impl NumberRange {
     }
 }
 
-/// An attribute's values among the matches. The filter on this attribute is ignored, so that a shopper can select more values.
+/// An attribute's values among the matches, with a count for each.
+///
+/// The query's filter on this attribute is ignored, so a shopper who has selected red still sees
+/// how many products come in blue.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Facet {
     /// Name of the attribute, or `category`.
     pub name: String,
-    /// Sizes and numbers in their natural order, and other values with the most common one first.
+    /// The values. Sizes and numbers are in their natural order, such as S, M, L. Other values are
+    /// sorted with the most common first.
     pub values: Vec<FacetValue>,
     /// Whether there are more than [`MAX_FACET_VALUES`] values.
     pub is_truncated: bool,
-    /// Range of its numbers, including those that were cut off; `None` unless most of its values are numbers.
+    /// The lowest and highest number, including values that were truncated; `None` unless most
+    /// values are numbers.
     pub range: Option<NumberRange>,
 }
 
 /// A value of a facet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FacetValue {
-    /// Its most common spelling among the matches.
+    /// The value, in its most common spelling among the matches.
     pub value: String,
-    /// The total that results from selecting only this value.
+    /// Number of hits that the query would have with only this value selected for the attribute.
     pub count: usize,
     /// Whether the query filters by it, in any spelling.
     pub is_selected: bool,

@@ -9,10 +9,12 @@ use crate::model::{FilterValue, NumberRange, SearchError};
 use crate::schema::{FIELDS, Tag, fold_value};
 use crate::snapshot::{Docs, Snapshot};
 
-/// Selects variants. An empty list has no effect.
+/// A filter that combines conditions on variants, for example to fill a category automatically. An
+/// empty list of conditions is ignored.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Rule {
-    /// A variant must meet all of these. Ranges of the same attribute must be met by the same number.
+    /// A variant must meet all of these. If several ranges name the same attribute, a single value
+    /// must lie in all of them.
     pub all: Vec<Condition>,
     /// It must meet at least one of these.
     pub any: Vec<Condition>,
@@ -23,13 +25,14 @@ pub struct Rule {
 /// A test of a variant.
 #[derive(Clone, Debug, Serialize)]
 pub enum Condition {
-    /// It has this value. A category stands for its assigned products and not for its rule, so rules cannot form a cycle.
+    /// It has this SKU, slug, category or attribute value. For a category, only assigned products
+    /// count and its own rule is ignored, so rules cannot form a cycle.
     Has(FilterValue),
     /// The attribute with this name has a number in the range.
     Range(String, NumberRange),
-    /// It costs at least this much at the shop's own price, even in a market.
+    /// It costs at least this much in the base currency, even when searching in a market.
     PriceMin(i64),
-    /// It costs at most this much at the shop's own price, even in a market.
+    /// It costs at most this much in the base currency, even when searching in a market.
     PriceMax(i64),
     /// Whether its availability is above 0.
     InStock(bool),
@@ -45,7 +48,8 @@ impl Rule {
         self.all.iter().chain(&self.any).chain(&self.none)
     }
 
-    /// Iterates over the categories that it names, so that the caller can replace slugs with keys.
+    /// Iterates over the categories in the conditions, so that the caller can replace slugs with
+    /// keys.
     pub fn categories_mut(&mut self) -> impl Iterator<Item = &mut String> {
         let conditions = self
             .all
@@ -60,7 +64,8 @@ impl Rule {
 }
 
 impl Condition {
-    /// Returns the value that [`Results::unmatched`](crate::Results::unmatched) names if the catalog does not have it.
+    /// Returns the value that this condition looks for, if any, in the form in which
+    /// [`Results::unmatched`](crate::Results::unmatched) would report it.
     pub fn value(&self) -> Option<FilterValue> {
         match self {
             Self::Has(value) => Some(value.clone()),

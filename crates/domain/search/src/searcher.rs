@@ -46,7 +46,7 @@ impl Selection {
 }
 
 impl Snapshot {
-    /// Searches. It blocks for about a millisecond for each 100,000 variants.
+    /// Runs a search. It blocks for about a millisecond per 100,000 variants.
     ///
     /// # Errors
     /// [`SearchError::InvalidQuery`] for too many filters or facets. Neither the text nor the contents of the index make a query invalid.

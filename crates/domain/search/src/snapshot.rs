@@ -33,7 +33,8 @@ pub(crate) type Docs = FixedBitSet;
 /// The documents that meet a rule, by category and market.
 type RuleResults = Cache<(String, Option<MarketId>), Arc<Docs>>;
 
-/// A state of the index that can be [searched](Snapshot::search) by any number of threads. Cheap to clone.
+/// A read-only view of the index at one point in time. Any number of threads can
+/// [search](Snapshot::search) it. Cheap to clone.
 #[derive(Clone)]
 pub struct Snapshot {
     pub(crate) analyzer: Analyzer,

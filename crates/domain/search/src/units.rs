@@ -7,7 +7,10 @@ use foldhash::HashMap;
 use crate::schema::{ALWAYS_AVAILABLE, hash};
 use crate::snapshot::{Doc, Docs, Snapshot};
 
-/// The units of each SKU, or `None` for one that has none of its own, such as a bundle. Any other SKU has 0. Cheap to clone.
+/// Stock quantities by SKU, for sorting by stock. Cheap to clone.
+///
+/// Collect it from pairs of a SKU and its quantity, with `None` for a SKU that has no stock of its
+/// own, such as a bundle. A SKU that is not listed has 0.
 #[derive(Clone, Debug, Default)]
 pub struct Units(Arc<HashMap<u64, Option<i64>>>);
 

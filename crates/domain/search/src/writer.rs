@@ -65,8 +65,9 @@ impl Writer {
         Ok(new)
     }
 
-    /// Opens the index at `location`, and returns it with the note of its last commit. Returns `None` if there is no commit with the
-    /// format of this release and the language of `analyzer`.
+    /// Opens the index at `location`, and returns it with the note from its last
+    /// [commit](Writer::commit). Returns `None` if the index has no commit, or was built in another
+    /// format or language, so that it must be created again.
     ///
     /// # Errors
     /// If a file is missing or damaged. All checksums are validated, because tantivy can panic on a damaged file.
@@ -118,7 +119,7 @@ impl Writer {
         })
     }
 
-    /// Adds a product with all its variants. Remove its earlier state first.
+    /// Adds a product with all its variants. To update a product, call [`Writer::remove`] first.
     ///
     /// # Errors
     /// If an earlier write has failed.
@@ -140,7 +141,8 @@ impl Writer {
         self.writer.delete_term(Tag::Id.term(&id_text(id)));
     }
 
-    /// Makes the changes visible to new snapshots. [`Writer::open`] returns `note`, for example a position in a change feed.
+    /// Makes the changes visible to new snapshots. `note` is stored with the commit and returned by
+    /// [`Writer::open`], so it can record a position in a change feed.
     pub fn commit(&mut self, note: &str) -> Result<(), SearchError> {
         let payload = format(&self.snapshot.analyzer) + note;
         let mut commit = self.writer.prepare_commit()?;
@@ -164,25 +166,36 @@ impl Writer {
         Ok(())
     }
 
-    /// Sets the availability of a SKU, where 0 means sold out. It is 0 after the index is opened, and needs no commit.
+    /// Sets a SKU's availability, where 0 means sold out.
+    ///
+    /// New snapshots see it without a commit. It is kept only in memory, so set it again after
+    /// opening the index; until then it is 0.
     pub fn set_availability(&mut self, sku: &str, availability: u8) {
         Arc::make_mut(&mut self.snapshot.availability).insert(hash(sku), availability);
     }
 
-    /// Replaces the popularity of all products. It is 0 after the index is opened, and needs no commit.
+    /// Replaces the popularity scores of all products, for [`Sort::Popular`](crate::Sort::Popular).
+    ///
+    /// New snapshots see them without a commit. They are kept only in memory, so set them again
+    /// after opening the index; until then they are 0.
     pub fn set_popularity(&mut self, products: &[(Uuid, i64)]) {
         let products = products.iter().map(|(id, views)| (id.as_u128(), *views));
         self.snapshot.popularity = Arc::new(products.collect());
     }
 
-    /// Replaces the parent of each category. There are none after the index is opened, and they need no commit.
+    /// Replaces the category tree, given as a map from each category's key to its parent's.
+    ///
+    /// New snapshots see it without a commit. It is kept only in memory, so set it again after
+    /// opening the index.
     pub fn set_parents(&mut self, parents: BTreeMap<String, String>) -> Result<(), SearchError> {
         self.snapshot.set_parents(parents)
     }
 
-    /// Sets the text by which each category's products are found, such as `Men/Tops`. A category without one is found by its key.
+    /// Sets the searchable text of each category, by key. With the path `Men/Tops`, a search for
+    /// `tops` finds the category's products. A category without a path uses its key.
     ///
-    /// It applies to products added from now on. Returns those of the last commit that have another text, and must be replaced.
+    /// The paths apply to products that are added from now on. Returns the ids of committed
+    /// products that were indexed with a different path, which you must remove and add again.
     pub fn set_category_paths(
         &mut self,
         paths: BTreeMap<String, String>,
@@ -191,10 +204,12 @@ impl Writer {
         self.outdated_products(&value_key("", ""))
     }
 
-    /// Sets the translations by which values are found as well, as `("Color", "Red", "Rouge")`. Of two for one value, the last counts.
+    /// Sets translations of attribute values. With `("Color", "Red", "Rouge")`, a search for
+    /// `rouge` also finds red products. If a value is listed twice, the last translation wins.
     ///
-    /// Returns the products to replace, like [`Writer::set_category_paths`], which must be called first. It cannot know about those that
-    /// were added before its first call.
+    /// Call [`Writer::set_category_paths`] first. Like that method, this one returns the ids of the
+    /// products to index again. It cannot detect products that were added before any translations
+    /// were set, so call it before you add products.
     pub fn set_value_labels<'a>(
         &mut self,
         labels: impl IntoIterator<Item = (&'a str, &'a str, &'a str)>,
@@ -214,12 +229,18 @@ impl Writer {
         Ok(docs.map(|doc| Uuid::from_u128(doc.row.id)).collect())
     }
 
-    /// Replaces the rules of all categories, by key. There are none after the index is opened, and they need no commit.
+    /// Replaces the rules of all categories, by category key.
+    ///
+    /// New snapshots see them without a commit. They are kept only in memory, so set them again
+    /// after opening the index.
     pub fn set_rules(&mut self, rules: BTreeMap<String, Rule>) {
         self.snapshot.rules = Arc::new(rules);
     }
 
-    /// Replaces the synonyms. There are none after the index is opened, and they need no commit.
+    /// Replaces the synonyms.
+    ///
+    /// New snapshots see them without a commit. They are kept only in memory, so set them again
+    /// after opening the index.
     pub fn set_synonyms(&mut self, synonyms: Synonyms) {
         self.snapshot.analyzer.synonyms = synonyms;
     }

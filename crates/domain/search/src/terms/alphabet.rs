@@ -55,7 +55,9 @@ fn letters(language: &str) -> Vec<Letter> {
     letters
 }
 
-/// Returns a [`Product::name_key`](crate::Product::name_key) that follows the alphabet of a language such as `sv`, and ignores case.
+/// Returns a case-insensitive sort key for [`Product::name_key`](crate::Product::name_key) that
+/// follows a language's alphabet. For example, "Öl" sorts before "Zon" in `de`, and after it in
+/// `sv`.
 pub fn alphabetical_key(language: &str, name: &str) -> String {
     let mut name: String = name.nfc().take(MAX_KEY).collect();
     if language == "tr" {

@@ -13,7 +13,8 @@ const MAX_PHRASES: usize = 20;
 /// The folded words of a phrase. Not empty.
 type Phrase = Vec<String>;
 
-/// Groups of phrases with the same meaning. They apply to queries, so a change needs no new index. Cheap to clone.
+/// Groups of words or phrases that mean the same. They are applied to queries, so changing them
+/// needs no reindexing. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct Synonyms {
     /// Each phrase with all phrases of its groups, by its first word.
@@ -24,7 +25,7 @@ impl Synonyms {
     /// Adds a group such as `["hoodie", "hooded sweatshirt"]`.
     ///
     /// # Errors
-    /// The rule that the group breaks. Nothing is added then.
+    /// A message that says why the group is invalid. Nothing is added then.
     pub fn add(&mut self, group: &[String]) -> Result<(), String> {
         if !(2..=MAX_PHRASES).contains(&group.len()) {
             return Err(format!("must have 2 to {MAX_PHRASES} words or phrases"));
