@@ -18,9 +18,9 @@ pub use subject::{Boxed, LenderSubject, Sharing, Subject};
 
 /// A test case for a [`Subject`] or a [`LenderSubject`].
 pub struct Case<S> {
-    /// Name, which states the promise.
+    /// Name, which states the guarantee under test.
     pub name: &'static str,
-    /// Tests a subject. Panics when the promise is broken.
+    /// Tests a subject. Panics if the guarantee is broken.
     pub examine: fn(S) -> Boxed<()>,
 }
 
@@ -33,7 +33,7 @@ impl<S> fmt::Debug for Case<S> {
 /// Runs all cases, each with a new subject.
 ///
 /// # Panics
-/// When a promise is broken.
+/// If a guarantee is broken.
 pub async fn examine<S>(cases: &[Case<S>], subject: impl AsyncFn() -> S) {
     for case in cases {
         eprintln!("{}", case.name);
