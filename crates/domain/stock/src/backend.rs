@@ -57,7 +57,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         batch: Batch,
     ) -> Result<Vec<Outcome>, StoreError>;
 
-    /// Decides a batch for [`Stock::change_behind`](crate::Stock::change_behind).
+    /// Like [`StockStore::decide`], but only if the caller's locking statement returns a row; see
+    /// [`Stock::change_behind`](crate::Stock::change_behind).
     #[doc(hidden)]
     async fn decide_behind(
         &self,

@@ -58,9 +58,9 @@ pub struct Subject {
 /// A case of the suite.
 #[derive(Clone, Copy)]
 pub struct Case {
-    /// The name, which states the promise.
+    /// The name, which states the guarantee under test.
     pub name: &'static str,
-    /// Examines an empty ledger, and panics if the promise is broken.
+    /// Runs the case on an empty ledger, and panics if the guarantee is broken.
     pub examine: fn(Subject) -> Pin<Box<dyn Future<Output = ()> + Send>>,
 }
 

@@ -217,8 +217,8 @@ impl Stock {
         }
     }
 
-    /// Returns a handle for one request that has just read this reservation. Changing the
-    /// reservation through it saves reading it again to find the rows to lock.
+    /// Returns a handle for one request that has just read this reservation. A change through this
+    /// handle knows which rows to lock, so it saves one read of the reservation.
     #[doc(hidden)]
     #[must_use]
     pub fn with_seen(&self, reservation: Reservation) -> Self {

@@ -103,8 +103,9 @@ impl DefaultThreshold {
     /// Copies changed defaults to all SKUs that have no values of their own. Each gets a movement,
     /// and the change feed announces any change of its level.
     ///
-    /// Call it every few seconds: it costs one read if there is nothing to do. It can be cancelled, and several servers can run it at the
-    /// same time. Rows that another client has locked are left to the next call.
+    /// Call it every few seconds: it costs one read if there is nothing to do. It can be canceled,
+    /// and several servers can run it at the same time. Rows that another client has locked are
+    /// left to the next call.
     ///
     /// # Errors
     /// [`StockError::Store`].
