@@ -135,7 +135,7 @@ pub struct Query {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub excludes_strong_matches: bool,
     /// The status of variants that shoppers can see, such as `active`. If it is set, a category's
-    /// rule adds variants with any other status only with `includes_weak_matches`.
+    /// rule adds only variants with this status, unless `includes_weak_matches` is set too.
     #[serde(skip)]
     pub public_status: Option<String>,
     /// Statuses of the variants that the caller may see. Other variants have no effect on the results.
