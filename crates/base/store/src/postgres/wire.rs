@@ -8,6 +8,11 @@
 //! * No statement waits for its preparation. The first call sends the text with the values, and prepares it for later calls.
 //! * We follow the state of the transaction, and each response after a failure repeats the first error.
 //! * Due responses belong to the wire and not to a caller's future, so they are still read if that future is dropped.
+//!
+//! The order of a pipeline rests on a detail that tokio-postgres does not promise: a call queues its
+//! messages when it is first polled. `Cargo.toml` therefore pins the driver's version. Before you
+//! raise it, run `tests/it/postgres_pipelines.rs`. If the driver queues a statement later,
+//! `a_cold_connection_needs_no_further_round_trip` fails.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
