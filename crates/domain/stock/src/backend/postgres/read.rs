@@ -27,15 +27,17 @@ macro_rules! select_rows {
     };
 }
 
-/// Selects the columns that [`with_lines`] reads.
+/// The columns that [`with_lines`] reads.
+macro_rules! reservation_columns {
+    () => {
+        "clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations,
+            confirmed_at, held_version, imported, confirmed_lines::text, ordered_lines::text"
+    };
+}
+
 macro_rules! select_reservations {
-    ($rest:literal) => {
-        concat!(
-            "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations,
-                confirmed_at, held_version, imported, confirmed_lines::text, ordered_lines::text
-            FROM stanchion_stock.reservations ",
-            $rest
-        )
+    ($($rest:expr),+) => {
+        concat!("SELECT ", reservation_columns!(), " FROM stanchion_stock.reservations ", $($rest),+)
     };
 }
 
@@ -45,9 +47,9 @@ macro_rules! select_by_id {
         concat!(
             "WITH found AS (SELECT * FROM stanchion_stock.reservations WHERE id = ANY ((SELECT $1::uuid[])::uuid[]) ",
             $lock,
-            ")
-            SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations,
-                confirmed_at, held_version, imported, confirmed_lines::text, ordered_lines::text,
+            ") SELECT ",
+            reservation_columns!(),
+            ",
                 confirmed_at IS NOT NULL AND EXISTS (
                     SELECT FROM stanchion_stock.former_skus
                     WHERE sku = ANY (ARRAY(
@@ -74,7 +76,11 @@ pub(super) const CURRENT_SKUS: &str =
 pub(super) const REFERENCED: &str =
     select_reservations!("WHERE reference = $3 AND id < $1 ORDER BY id DESC LIMIT $2");
 pub(super) const NEWEST: &str = select_reservations!("WHERE id < $1 ORDER BY id DESC LIMIT $2");
-pub(super) const MATCHING: &str = include_str!("matching.sql");
+pub(super) const MATCHING: &str = select_reservations!(
+    "WHERE id = ANY (ARRAY(",
+    include_str!("matching.sql"),
+    ")) ORDER BY id DESC"
+);
 pub(super) const HELD: &str = select_reservations!(
     "WHERE state = 'held' AND (expires_at, id) < ($3, $1) ORDER BY expires_at DESC, id DESC LIMIT $2"
 );
@@ -90,7 +96,13 @@ pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserve
 pub(super) const HISTORIES: &str = include_str!("histories.sql");
 pub(super) const BUNDLES_OF: &str = "SELECT sku FROM stanchion_stock.stock
     WHERE components IS NOT NULL AND components @> jsonb_build_array(jsonb_build_object('sku', $1::text)) ORDER BY sku";
-pub(super) const DUE: &str = include_str!("due.sql");
+/// `clock_timestamp()` in the condition would prevent the use of the index, because it is volatile.
+pub(super) const DUE: &str = select_reservations!(
+    "WHERE state = 'held' AND expires_at <= statement_timestamp() AND (expires_at, id) > ($3, $4)
+        AND NOT jsonb_path_query_array(lines, 'strict $.**.sku', silent => true) ?| $2::text[]
+    ORDER BY expires_at, id LIMIT $1
+    FOR UPDATE SKIP LOCKED"
+);
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 pub(super) const LOCKED: &str = include_str!("locked.sql");
 pub(super) const REQUESTS: &str = include_str!("requests.sql");

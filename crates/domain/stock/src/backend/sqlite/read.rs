@@ -29,12 +29,12 @@ macro_rules! select_rows {
 
 /// Selects the columns that [`with_lines`] reads.
 macro_rules! select_reservations {
-    ($rest:literal) => {
+    ($($rest:expr),+) => {
         concat!(
             "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations, confirmed_at_us,
                 held_version, imported, confirmed_lines, ordered_lines
             FROM stanchion_stock_reservations ",
-            $rest
+            $($rest),+
         )
     };
 }
@@ -45,7 +45,11 @@ pub(super) const RESERVATION: &str = select_reservations!("WHERE id = ?1");
 pub(super) const NEWEST: &str = select_reservations!("WHERE id < ?1 ORDER BY id DESC LIMIT ?2");
 pub(super) const REFERENCED: &str =
     select_reservations!("WHERE reference = ?3 AND id < ?1 ORDER BY id DESC LIMIT ?2");
-pub(super) const MATCHING: &str = include_str!("matching.sql");
+pub(super) const MATCHING: &str = select_reservations!(
+    "WHERE id IN (",
+    include_str!("matching.sql"),
+    ") ORDER BY id DESC LIMIT ?2"
+);
 pub(super) const HELD: &str = select_reservations!(
     "WHERE state = 'held' AND (expires_at_us, id) < (?3, ?1) ORDER BY expires_at_us DESC, id DESC LIMIT ?2"
 );
@@ -65,7 +69,9 @@ pub(super) const HISTORY: &str = include_str!("history.sql");
 pub(super) const BUNDLES_OF: &str = "SELECT sku FROM stanchion_stock_stock INDEXED BY stanchion_stock_bundles
     WHERE components IS NOT NULL AND EXISTS (SELECT 1 FROM json_each(components) WHERE value ->> '$.sku' = ?1) ORDER BY sku";
 const UNCOUNTED: &str = "SELECT 1 FROM ({uncounted}) WHERE sku = ?1";
-pub(super) const DUE: &str = include_str!("due.sql");
+pub(super) const DUE: &str = select_reservations!(
+    "WHERE state = 'held' AND expires_at_us <= ?1 AND (expires_at_us, id) > (?3, ?4) ORDER BY expires_at_us, id LIMIT ?2"
+);
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 
 /// Finds the uncounted ones among some SKUs with the application's query.
