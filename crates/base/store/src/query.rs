@@ -7,8 +7,8 @@
 //! SELECT id FROM stanchion_web.keys WHERE expires_at > now() + $1
 //! ```
 //!
-//! [`Statement`](crate::Statement) says how it is translated. Where the dialects differ otherwise, end a line with `--? postgres` or
-//! `--? !postgres`.
+//! [`Statement`](crate::Statement) says how it is translated. Where the dialects
+//! differ otherwise, give each its own line with the flag `postgres`.
 
 use std::time::Duration;
 
@@ -64,6 +64,14 @@ impl Query {
     /// Creates a query. Its duration is recorded under `name`.
     pub fn new(name: &'static str, sql: &'static str) -> Self {
         Self::from_texts(name, Texts::of(sql))
+    }
+
+    /// Creates a query that waits for the advisory lock `key`, which its transaction then holds until
+    /// it ends. It does nothing on SQLite, which has only one writer.
+    pub fn advisory_lock(name: &'static str, key: &'static str) -> Self {
+        let sql = "SELECT 1
+            FROM pg_advisory_xact_lock(hashtextextended($1, 0)) --? postgres";
+        Self::new(name, sql).bind(key.to_owned())
     }
 
     pub(crate) fn from_texts(name: &'static str, texts: &'static Texts) -> Self {
@@ -301,7 +309,7 @@ mod tests {
 -- A comment.
 SELECT k.id, k.created_at, now() AS read_at FROM stanchion_web.keys AS k
 WHERE expires_at>now() + $1
-FOR SHARE --? postgres
+FOR SHARE
 LIMIT 1 --? !postgres";
 
     #[test]

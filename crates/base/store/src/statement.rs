@@ -12,13 +12,20 @@ use crate::query::{Query, Row};
 
 /// A statement whose text depends on the database, or has optional lines. Each of its texts is made once, so keep it in a `static`.
 ///
-/// Write it for PostgreSQL. SQLite has neither schemas nor a type for time, so it gets the names that our migrations use there:
+/// Write it for PostgreSQL. SQLite has no schemas and no row locks, and stores a time as a number of
+/// microseconds and JSON as text, so it gets another spelling:
 ///
 /// | written | PostgreSQL | SQLite |
 /// |---|---|---|
 /// | `stanchion_web.keys` | unchanged | `stanchion_web_keys` |
-/// | `expires_at` | unchanged | `expires_at_us` |
-/// | `now()` | unchanged | a last parameter, which a [`Query`] sets from the process's clock |
+/// | `expires_at`, `at` | unchanged | `expires_at_us`, `at_us` |
+/// | `now()`, `clock_timestamp()` | unchanged | a last parameter: a [`Query`] sets it to the time |
+/// | `timestamptz 'epoch'`, `interval '1 microsecond'` | unchanged | `0`, `1` |
+/// | a cast to `json`, `jsonb` or `interval` | unchanged | left out |
+/// | `json_array_elements` and its variants | unchanged | `json_each` |
+/// | `greatest`, `least` | unchanged | `max`, `min`, which do not ignore `NULL` |
+/// | `ctid` | unchanged | `rowid` |
+/// | a line with a row lock, such as `FOR UPDATE` | unchanged | left out |
 /// | `$1` | unchanged | `?1` |
 /// | `:name`, instead of numbers | numbered, see [`Rendered::parameters`] | unchanged |
 /// | `id {in SELECT …}` | `id = ANY (ARRAY(SELECT …))` | `id IN (SELECT …)` |
@@ -29,15 +36,18 @@ use crate::query::{Query, Row};
 /// `sku {in texts $1}` and `id {in ids $1}` look for a value in a JSON array. `{numbers $1}` turns a JSON object into a table with the
 /// columns `id` and `number`.
 ///
-/// A line that ends in `--? a !b` is used only with the feature `a` and without `b`. On PostgreSQL, the feature `postgres` is always set.
+/// A line that ends in `--? a !b` is used only with the flag `a` and without `b`. On PostgreSQL, the flag `postgres` is always set.
+///
+/// # Panics
+/// If a caller sets a flag that no line has. A misspelled flag would otherwise drop a filter.
 #[derive(Debug)]
 pub struct Statement {
     name: &'static str,
     template: &'static str,
     placeholders: Placeholders,
-    /// The texts without features, which need no lock.
+    /// The texts without flags, which need no lock.
     plain: OnceLock<Texts>,
-    by_features: RwLock<BTreeMap<Vec<&'static str>, &'static Texts>>,
+    by_flags: RwLock<BTreeMap<Vec<&'static str>, &'static Texts>>,
 }
 
 type Placeholders = fn(Dialect) -> Vec<(&'static str, String)>;
@@ -51,7 +61,7 @@ pub enum Dialect {
     Sqlite,
 }
 
-/// A statement for one database and one combination of features.
+/// A statement for one database and one combination of flags.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rendered {
     /// Name for metrics.
@@ -64,7 +74,7 @@ pub struct Rendered {
     pub(crate) clock_parameter: Option<usize>,
 }
 
-/// A statement for one combination of features.
+/// A statement for one combination of flags.
 #[derive(Debug)]
 pub(crate) struct Texts {
     pub(crate) postgres: Rendered,
@@ -79,7 +89,7 @@ impl Statement {
             template,
             placeholders: |_| Vec::new(),
             plain: OnceLock::new(),
-            by_features: RwLock::new(BTreeMap::new()),
+            by_flags: RwLock::new(BTreeMap::new()),
         }
     }
 
@@ -90,14 +100,14 @@ impl Statement {
         self
     }
 
-    /// Returns the text for SQLite. Callers must give the features in a fixed order.
-    pub fn sqlite(&self, features: &[&'static str]) -> Rendered {
-        self.texts(features).sqlite
+    /// Returns the text for SQLite. Callers must give the flags in a fixed order.
+    pub fn sqlite(&self, flags: &[&'static str]) -> Rendered {
+        self.texts(flags).sqlite
     }
 
-    /// Returns the text for PostgreSQL. Callers must give the features in a fixed order.
-    pub fn postgres(&self, features: &[&'static str]) -> Rendered {
-        self.texts(features).postgres
+    /// Returns the text for PostgreSQL. Callers must give the flags in a fixed order.
+    pub fn postgres(&self, flags: &[&'static str]) -> Rendered {
+        self.texts(flags).postgres
     }
 
     /// Starts a query that runs on either database.
@@ -106,8 +116,8 @@ impl Statement {
     }
 
     /// Starts a query with optional lines.
-    pub fn query_with(&'static self, features: &[&'static str]) -> Query {
-        Query::from_texts(self.name, self.texts(features))
+    pub fn query_with(&'static self, flags: &[&'static str]) -> Query {
+        Query::from_texts(self.name, self.texts(flags))
     }
 
     /// Runs the statement on a connection to SQLite, and converts its rows.
@@ -133,17 +143,21 @@ impl Statement {
         Ok(())
     }
 
-    fn texts(&self, features: &[&'static str]) -> &Texts {
-        if features.is_empty() {
+    fn texts(&self, flags: &[&'static str]) -> &Texts {
+        if flags.is_empty() {
             return self.plain.get_or_init(|| self.render(&[]));
         }
-        cached(&self.by_features, features, || self.render(features))
+        cached(&self.by_flags, flags, || self.render(flags))
     }
 
-    fn render(&self, features: &[&'static str]) -> Texts {
+    fn render(&self, flags: &[&'static str]) -> Texts {
+        for flag in flags {
+            let is_known = render::has_flag(self.template, flag);
+            assert!(is_known, "statement `{}` has no flag `{flag}`", self.name);
+        }
         Texts {
-            postgres: render::render(self, Dialect::Postgres, features),
-            sqlite: render::render(self, Dialect::Sqlite, features),
+            postgres: render::render(self, Dialect::Postgres, flags),
+            sqlite: render::render(self, Dialect::Sqlite, flags),
         }
     }
 }
@@ -193,7 +207,7 @@ WHERE a > :low
 ORDER BY a";
 
     #[test]
-    fn optional_lines_depend_on_the_features() {
+    fn optional_lines_depend_on_the_flags() {
         let statement = Statement::new("t", TEMPLATE);
         let with = statement.postgres(&["b"]);
         assert_eq!(
@@ -207,6 +221,27 @@ ORDER BY a";
             "SELECT a FROM t\nWHERE a > $1\n  AND c = $1\nORDER BY a"
         );
         assert_eq!(without.parameters, ["low"]);
+    }
+
+    #[test]
+    #[should_panic(expected = "statement `t` has no flag `c`")]
+    fn an_unknown_flag_is_rejected() {
+        Statement::new("t", TEMPLATE).postgres(&["b", "c"]);
+    }
+
+    #[test]
+    fn sqlite_gets_its_own_spelling() {
+        let sql = "\
+SELECT ctid, greatest(m.at + interval '1 microsecond', clock_timestamp()), value::uuid
+FROM m, jsonb_array_elements($1::text::jsonb) WHERE at > timestamptz 'epoch' + $2::interval
+FOR UPDATE SKIP LOCKED";
+        let statement = Statement::new("t", sql);
+        assert_eq!(statement.postgres(&[]).sql, sql);
+        assert_eq!(
+            statement.sqlite(&[]).sql,
+            "SELECT rowid, max(m.at_us + 1, ?3), value::uuid\n\
+             FROM m, json_each(?1) WHERE at_us > 0 + ?2"
+        );
     }
 
     #[test]

@@ -28,8 +28,7 @@ const DUE: &str = "SELECT now() AS read_at
 const READ: &str =
     "SELECT id, keys FROM stanchion_store.feed_pending WHERE id > $1 ORDER BY id LIMIT $2";
 const DELETE: &str = "DELETE FROM stanchion_store.feed_pending
-    WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::bigint)) --? postgres
-    WHERE id IN (SELECT value FROM json_each($1)) --? !postgres
+    WHERE id {in SELECT CAST(value AS bigint) FROM json_array_elements_text($1::text::json)}
     RETURNING id, keys";
 
 /// Largest number of keys in a note.

@@ -21,14 +21,37 @@ const LISTS: [[&str; 3]; 3] = [
     ],
 ];
 
-pub(super) fn render(statement: &Statement, dialect: Dialect, features: &[&str]) -> Rendered {
-    let is_set = |feature: &str| {
-        features.contains(&feature) || (feature == "postgres" && dialect == Dialect::Postgres)
-    };
+/// Tokens that consist of several words or signs. One that starts with another comes first.
+const PHRASES: [&str; 11] = [
+    "::text::jsonb",
+    "::text::json",
+    "::jsonb",
+    "::json",
+    "::interval",
+    "::",
+    "now()",
+    "clock_timestamp()",
+    "timestamptz 'epoch'",
+    "interval '1 microsecond'",
+    "{in ",
+];
+
+/// Whether one of the template's lines depends on this flag.
+pub(super) fn has_flag(template: &str, flag: &str) -> bool {
+    template
+        .lines()
+        .flat_map(|line| split_conditions(line).1.split_whitespace())
+        .any(|condition| condition.trim_start_matches('!') == flag)
+}
+
+pub(super) fn render(statement: &Statement, dialect: Dialect, flags: &[&str]) -> Rendered {
+    let is_set =
+        |flag: &str| flags.contains(&flag) || (flag == "postgres" && dialect == Dialect::Postgres);
     let lines: Vec<&str> = statement
         .template
         .lines()
         .filter_map(|line| kept(line, is_set))
+        .filter(|line| dialect == Dialect::Postgres || !is_row_lock(line))
         .collect();
     let mut text = lines.join("\n");
     if text.contains('{') {
@@ -42,9 +65,10 @@ pub(super) fn render(statement: &Statement, dialect: Dialect, features: &[&str])
 
 /// Removes the condition of a line; `None` for comments and for lines whose condition is false.
 fn kept(line: &str, is_set: impl Fn(&str) -> bool) -> Option<&str> {
-    let Some((text, conditions)) = line.split_once("--?") else {
-        return (!line.trim_start().starts_with("--")).then_some(line);
-    };
+    if line.trim_start().starts_with("--") {
+        return None;
+    }
+    let (text, conditions) = split_conditions(line);
     let holds = conditions
         .split_whitespace()
         .all(|condition| match condition.strip_prefix('!') {
@@ -52,6 +76,15 @@ fn kept(line: &str, is_set: impl Fn(&str) -> bool) -> Option<&str> {
             None => is_set(condition),
         });
     holds.then_some(text.trim_end())
+}
+
+fn split_conditions(line: &str) -> (&str, &str) {
+    line.split_once("--?").unwrap_or((line, ""))
+}
+
+fn is_row_lock(line: &str) -> bool {
+    let line = line.trim_start();
+    line.starts_with("FOR ") || line == "SKIP LOCKED"
 }
 
 fn expand_lists(mut text: String, dialect: Dialect) -> String {
@@ -96,7 +129,7 @@ fn translate(name: &'static str, text: &str, dialect: Dialect) -> Rendered {
                 token.to_owned()
             }
             ("}", _) => closers.pop().unwrap_or("}").to_owned(),
-            ("now()", Dialect::Sqlite) => {
+            ("now()" | "clock_timestamp()", Dialect::Sqlite) => {
                 let number = clock_parameter.get_or_insert_with(|| last_parameter(text) + 1);
                 format!("?{number}")
             }
@@ -124,7 +157,24 @@ fn sqlite_spelling(token: &str) -> String {
     } else if token.starts_with(is_in_word) && token.ends_with("_at") {
         format!("{token}_us")
     } else {
-        token.to_owned()
+        sqlite_equivalent(token).to_owned()
+    }
+}
+
+fn sqlite_equivalent(token: &str) -> &str {
+    match token {
+        "::text::jsonb" | "::text::json" | "::jsonb" | "::json" | "::interval" => "",
+        "timestamptz 'epoch'" => "0",
+        "interval '1 microsecond'" => "1",
+        "json_array_elements"
+        | "json_array_elements_text"
+        | "jsonb_array_elements"
+        | "jsonb_array_elements_text" => "json_each",
+        "greatest" => "max",
+        "least" => "min",
+        "at" => "at_us",
+        "ctid" => "rowid",
+        _ => token,
     }
 }
 
@@ -146,11 +196,9 @@ fn parameter_name(token: &str) -> Option<&str> {
 fn tokens(mut rest: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
         let first = rest.chars().next()?;
-        let fixed = ["::", "now()", "{in "]
-            .into_iter()
-            .find(|fixed| rest.starts_with(fixed));
-        let length = if let Some(fixed) = fixed {
-            Some(fixed.len())
+        let phrase = PHRASES.into_iter().find(|phrase| rest.starts_with(phrase));
+        let length = if let Some(phrase) = phrase {
+            Some(phrase.len())
         } else if rest.starts_with("--") {
             rest.find('\n')
         } else if first == '\'' {
