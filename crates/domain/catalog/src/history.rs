@@ -63,7 +63,44 @@ pub(crate) static RECENT: Statement = statement(
     "history_recent",
     "SELECT id FROM stanchion_catalog.actions WHERE author_id = $1 AND author_id <> '' AND id >= $2 ORDER BY id DESC LIMIT 100",
 );
-pub(crate) static PRUNE: Statement = statement("history_prune", include_str!("history/prune.sql"));
+
+/// Builds a statement that removes up to `$2` rows of the actions before `$1`. The column `key`
+/// identifies a row, and `action` has the id of its action.
+macro_rules! prune {
+    ($table:literal, key = $key:literal, action = $action:literal) => {
+        statement(
+            "history_prune",
+            concat!(
+                "DELETE FROM stanchion_catalog.",
+                $table,
+                " WHERE ",
+                $key,
+                " {in SELECT ",
+                $key,
+                "
+                    FROM stanchion_catalog.",
+                $table,
+                "
+                    WHERE ",
+                $action,
+                " < $1 ORDER BY ",
+                $action,
+                " LIMIT $2
+                    FOR UPDATE SKIP LOCKED
+                }
+                RETURNING 1"
+            ),
+        )
+    };
+}
+
+pub(crate) static PRUNE_ACTIONS: Statement = prune!("actions", key = "id", action = "id");
+pub(crate) static PRUNE_DETAILS: [Statement; 4] = [
+    prune!("runs", key = "action_id", action = "action_id"),
+    prune!("run_items", key = "ctid", action = "action_id"),
+    prune!("changes", key = "ctid", action = "action_id"),
+    prune!("stock_changes", key = "ctid", action = "action_id"),
+];
 
 /// One thing that an author does, with any number of changes.
 #[derive(Clone, Debug)]
@@ -142,15 +179,10 @@ impl Catalog {
     pub async fn prune_history(&self, limit: u32) -> Result<usize, CatalogError> {
         let now = self.database_time().await?;
         let mut rows = 0;
-        for (table, retention) in [
-            ("actions", RETENTION),
-            ("runs", CHANGE_RETENTION),
-            ("run_items", CHANGE_RETENTION),
-            ("changes", CHANGE_RETENTION),
-            ("stock_changes", CHANGE_RETENTION),
-        ] {
-            let prune = PRUNE
-                .query_with(&[table])
+        let details = PRUNE_DETAILS.iter().map(|prune| (prune, CHANGE_RETENTION));
+        for (prune, retention) in std::iter::once((&PRUNE_ACTIONS, RETENTION)).chain(details) {
+            let prune = prune
+                .query()
                 .bind(first_id_at(now.saturating_sub(retention)))
                 .bind(i64::from(limit));
             rows += self.clean_up(prune).await?;

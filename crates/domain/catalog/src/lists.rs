@@ -1,18 +1,20 @@
 //! Pages of products, and the scan of all of them. Each first finds ids in an index, and then reads those products.
 
+mod orders;
+
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
 use stanchion_store::query::Row;
 use stanchion_store::{Statement, StoreError};
 
+use self::orders::Order;
 use crate::query::{check_count, check_limit, fingerprint, normalized};
 use crate::row::read_id;
 use crate::sql::{json, statement, texts};
 use crate::{Catalog, CatalogError, ListQuery, Page, Product, Sort, Status, normalize_sku};
 
-pub(crate) static ALL: Statement = statement("product_list", include_str!("lists/all.sql"));
-pub(crate) static FILTERED: Statement =
-    statement("product_list", include_str!("lists/filtered.sql"));
+static NEWEST_MEMBERS: Statement =
+    statement("product_list", include_str!("lists/newest_members.sql"));
 pub(crate) static KEYS: Statement = statement("product_keys", include_str!("lists/keys.sql"));
 /// `status` and `num_nulls` match no index, so the primary key gives the order.
 pub(crate) static SCAN: Statement = statement(
@@ -177,10 +179,10 @@ impl Catalog {
                 categories.push(category.key);
             }
         }
-        let (statement, features) = query.statement(after.is_some());
+        let (statement, flags) = query.statement(after.is_some());
         let after = after.unwrap_or_default();
         let list = statement
-            .query_with(&features)
+            .query_with(&flags)
             .bind(json(&query.listings()))
             .bind(i64::from(limit))
             .bind(after.id)
@@ -276,26 +278,26 @@ impl ListQuery {
         listings
     }
 
-    /// Returns the statement that finds the positions, with the conditions of its optional lines.
+    /// Returns the statement that finds the positions, with its flags.
     pub(crate) fn statement(&self, has_cursor: bool) -> (&'static Statement, Vec<&'static str>) {
         let sort = self.sort.unwrap_or_default();
-        let is_keyed = self.is_keyed();
-        let conditions = [
-            (sort.feature(), true),
-            ("by_name", matches!(sort, Sort::Name | Sort::NameDescending)),
-            ("after", has_cursor),
-            ("ids", !self.ids.is_empty()),
-            ("slugs", !self.slugs.is_empty()),
-            ("skus", !self.skus.is_empty()),
-            ("categories", !self.categories.is_empty()),
-            ("keyed", is_keyed),
-        ];
-        let features = conditions
-            .into_iter()
-            .filter_map(|(feature, holds)| holds.then_some(feature));
-        let is_filtered = is_keyed || !self.categories.is_empty();
-        let statement = if is_filtered { &FILTERED } else { &ALL };
-        (statement, features.collect())
+        let mut flags = Vec::new();
+        flags.extend(has_cursor.then_some("after"));
+        let statement = if self.is_keyed() {
+            flags.extend((!self.ids.is_empty()).then_some("ids"));
+            flags.extend((!self.slugs.is_empty()).then_some("slugs"));
+            flags.extend((!self.skus.is_empty()).then_some("skus"));
+            flags.extend((!self.categories.is_empty()).then_some("categories"));
+            &Order::of(sort).filtered
+        } else if self.categories.is_empty() {
+            &Order::of(sort).all
+        } else if sort == Sort::Newest {
+            &NEWEST_MEMBERS
+        } else {
+            flags.push("members");
+            &Order::of(sort).filtered
+        };
+        (statement, flags)
     }
 }
 

@@ -17,7 +17,7 @@ const PRODUCTS: usize = 20_000;
 
 static SKUS_OF_PRODUCTS: Statement = statement("stock_levels", crate::SKUS_OF_PRODUCTS);
 
-/// A statement, its features, and a part of the name of an index that it must use.
+/// A statement, its flags, and a part of the name of an index that it must use.
 type Case = (&'static Statement, Vec<&'static str>, &'static str);
 
 pub(crate) async fn open(url: &str) -> Catalog {
@@ -67,8 +67,8 @@ fn ordered_lists() -> Vec<Case> {
             ..ListQuery::default()
         };
         for has_cursor in [false, true] {
-            let (sql, features) = query.statement(has_cursor);
-            cases.push((sql, features, index));
+            let (sql, flags) = query.statement(has_cursor);
+            cases.push((sql, flags, index));
         }
     }
     cases
@@ -83,8 +83,8 @@ fn filtered_lists() -> Vec<Case> {
                 ..ListQuery::default()
             };
             filter(&mut query);
-            let (sql, features) = query.statement(true);
-            cases.push((sql, features, index));
+            let (sql, flags) = query.statement(true);
+            cases.push((sql, flags, index));
         };
         add("products", |query| query.ids.push(Uuid::nil()));
         add("products_by_slug", |query| query.slugs.push("a".into()));
@@ -103,17 +103,14 @@ fn lookups() -> Vec<Case> {
     vec![
         (&variants::STATUSES, vec![], "variants_by_sku"),
         (&variants::LOCK, vec!["skip"], "variants_by_sku"),
-        (&variants::FIND, vec!["id", "image"], "variants"),
-        (&variants::FIND, vec!["skus"], "variants_by_sku"),
-        (&variants::FIND, vec!["page", "public"], "variants_by_sku"),
+        (&variants::BY_ID, vec!["image"], "variants"),
+        (&variants::BY_SKU, vec![], "variants_by_sku"),
+        (&variants::WITH_MARKET, vec!["locale"], "variants_by_sku"),
+        (&variants::PAGE, vec!["public"], "variants_by_sku"),
+        (&variants::PAGE_BY_BARCODE, vec![], "variants_by_barcode"),
         (
-            &variants::FIND,
-            vec!["page", "barcodes"],
-            "variants_by_barcode",
-        ),
-        (
-            &variants::FIND,
-            vec!["page", "public", "bounded"],
+            &variants::PAGE,
+            vec!["public", "bounded"],
             "variants_by_sku",
         ),
         (&variants::SEARCH_END, vec![], "variants_by_sku"),
@@ -132,11 +129,11 @@ fn lookups() -> Vec<Case> {
         ),
         (&retention::PRODUCTS, vec![], "products_deleted"),
         (&retention::IMAGES, vec![], "products_deleted"),
-        (&history::PRUNE, vec!["actions"], "id"),
-        (&history::PRUNE, vec!["runs"], "action_id"),
-        (&history::PRUNE, vec!["run_items"], "action_id"),
-        (&history::PRUNE, vec!["changes"], "action_id"),
-        (&history::PRUNE, vec!["stock_changes"], "action_id"),
+        (&history::PRUNE_ACTIONS, vec![], "id"),
+        (&history::PRUNE_DETAILS[0], vec![], "action_id"),
+        (&history::PRUNE_DETAILS[1], vec![], "action_id"),
+        (&history::PRUNE_DETAILS[2], vec![], "action_id"),
+        (&history::PRUNE_DETAILS[3], vec![], "action_id"),
         (&history::stock::RECORD, vec![], "products"),
         (&history::stock::CHANGES, vec![], "action_id"),
         (&history::stock::MARK_UNDONE, vec![], "action_id"),
@@ -146,8 +143,8 @@ fn lookups() -> Vec<Case> {
             "changes_by_product",
         ),
         (
-            &history::reads::CHANGED_PRODUCTS,
-            vec!["stock"],
+            &history::reads::PRODUCTS_WITH_STOCK_CHANGES,
+            vec![],
             "action_id",
         ),
         (&history::RECENT, vec![], "actions"),
@@ -173,7 +170,7 @@ fn lookups() -> Vec<Case> {
         (&history::reads::CHANGED_PRODUCTS, vec![], "action_id"),
         (&history::reads::SKIPS, vec![], "action_id"),
         (&history::undone::UNDOS, vec![], "action_id"),
-        (&history::undone::UNDOS, vec!["product"], "action_id"),
+        (&history::undone::PRODUCT_UNDOS, vec![], "action_id"),
         (&history::runs::COUNT_CHANGED, vec![], "action_id"),
         (&history::runs::UNFINISHED, vec![], "runs_unfinished"),
         (&history::runs::ITEMS, vec![], "action_id"),
@@ -213,10 +210,10 @@ fn every_statement_uses_an_index_on_sqlite() {
     for migration in MIGRATIONS.sqlite {
         file.execute(migration.sql);
     }
-    let plan = |(sql, features, index): Case| {
-        let plan = file.plan(sql.sqlite(&features).sql);
-        assert!(plan.contains(index), "{features:?}\n{plan}");
-        assert!(!plan.contains("SCAN stanchion"), "{features:?}\n{plan}");
+    let plan = |(sql, flags, index): Case| {
+        let plan = file.plan(sql.sqlite(&flags).sql);
+        assert!(plan.contains(index), "{flags:?}\n{plan}");
+        assert!(!plan.contains("SCAN stanchion"), "{flags:?}\n{plan}");
         plan
     };
     let mut cases = [lookups(), ordered_lists()].concat();
@@ -278,8 +275,8 @@ async fn check_on_postgres(database: &Database, mut cases: Vec<Case>) {
         (&writer::postgres::VARIANTS, vec![], "products"),
         (&writer::postgres::REMOVE_VARIANTS, vec![], "variants_pkey"),
     ]);
-    for (sql, features, index) in cases {
-        let text = sql.postgres(&features).sql;
+    for (sql, flags, index) in cases {
+        let text = sql.postgres(&flags).sql;
         let plan = database.plan(&renumbered(text), Plan::Generic).await;
         assert!(plan.contains(index), "{text}\n{plan}");
         let steps: Vec<&str> = plan.lines().collect();
@@ -331,8 +328,8 @@ async fn every_statement_uses_an_index_on_postgres() {
     let mut cases = [lookups(), ordered_lists(), filtered_lists()].concat();
     cases.push((&popularity::POPULARITY, vec![], "products_by_popularity"));
     check_on_postgres(&database, cases).await;
-    for (sql, features, _) in ordered_lists() {
-        let text = sql.postgres(&features).sql;
+    for (sql, flags, _) in ordered_lists() {
+        let text = sql.postgres(&flags).sql;
         let plan = database.plan(&renumbered(text), Plan::Generic).await;
         assert!(!plan.contains("Sort"), "{plan}");
     }

@@ -47,16 +47,6 @@ impl Sort {
         Self::Newest,
         Self::Popular,
     ];
-
-    /// Condition that selects the lines of this order in the SQL files.
-    pub(crate) fn feature(self) -> &'static str {
-        match self {
-            Self::Name => "name",
-            Self::NameDescending => "-name",
-            Self::Newest => "newest",
-            Self::Popular => "popular",
-        }
-    }
 }
 
 /// Filters, sort order and page of a list of products. The values of one filter are alternatives, and an empty filter accepts everything.

@@ -425,7 +425,18 @@ pub(crate) fn placeholders(dialect: Dialect) -> Vec<(&'static str, String)> {
     let variant = list(VARIANT_COLUMNS, |column| {
         format!("{} AS {}", column.selected("v"), column.name())
     });
+    // Whether the image `i` shows a variant. Ids are matched as text, so that an unreadable list
+    // fails nothing.
+    let shows = |variant: &str| match dialect {
+        Dialect::Postgres => format!("strpos({variant}.image_ids::text, i.id::text) > 0"),
+        Dialect::Sqlite => {
+            format!("instr(replace({variant}.image_ids, '-', ''), lower(hex(i.id))) > 0")
+        }
+    };
     let mut all = vec![
+        ("{variant_image}", include_str!("variants/image.sql").into()),
+        ("{shows v}", shows("v")),
+        ("{shows o}", shows("o")),
         ("{product}", product),
         ("{variant}", format!("{VARIANT_STATE}, {variant}")),
         ("{image}", image),

@@ -25,7 +25,45 @@ pub const UNTRACKED_SQLITE: &str =
 pub const UNTRACKED_POSTGRES: &str =
     "SELECT sku FROM stanchion_catalog.variants WHERE NOT track_stock";
 
-pub(crate) static FIND: Statement = statement("variant_get", include_str!("variants/find.sql"));
+/// Completes `find.sql` with a condition.
+macro_rules! find {
+    ($rest:literal) => {
+        concat!(include_str!("variants/find.sql"), $rest)
+    };
+}
+
+pub(crate) static BY_ID: Statement = statement("variant_get", find!("WHERE v.id = $1"));
+pub(crate) static BY_SKU: Statement = statement("variant_get", find!("WHERE v.sku {in texts $1}"));
+pub(crate) static WITH_MARKET: Statement = statement(
+    "variant_get",
+    concat!(
+        "SELECT found.*, m.key AS market_key, m.currency AS market_currency, m.version AS market_version,
+            m.updated_at AS market_updated_at, m.status, m.rate, m.rounding_step, m.rounding_ending, m.follows_sales
+        FROM (\n",
+        find!("WHERE v.sku {in texts $1}"),
+        ") AS found LEFT JOIN stanchion_catalog.markets AS m ON m.key = $3"
+    ),
+);
+pub(crate) static PAGE: Statement = statement(
+    "variant_get",
+    find!(
+        "WHERE v.sku > $3
+            AND v.sku {in texts $1} --? skus
+            AND v.enabled AND p.status = 'active' --? public
+            AND v.sku <= $5 --? bounded
+        ORDER BY v.sku LIMIT $4"
+    ),
+);
+/// An expression has no index, so the few variants with these barcodes are not searched among all SKUs.
+pub(crate) static PAGE_BY_BARCODE: Statement = statement(
+    "variant_get",
+    find!(
+        "WHERE v.barcode {in texts $2} AND v.sku || '' > $3
+            AND v.sku {in texts $1} --? skus
+            AND v.enabled AND p.status = 'active' --? public
+        ORDER BY v.sku || '' LIMIT $4"
+    ),
+);
 pub(crate) static LOCK: Statement =
     statement("product_lock_sku", include_str!("variants/lock.sql"));
 pub(crate) static STATUSES: Statement =
@@ -51,57 +89,33 @@ pub struct PricedVariants {
     pub market: Option<Market>,
 }
 
-/// Values for the parameters of [`FIND`].
-#[derive(Default)]
-struct Find {
-    features: Vec<&'static str>,
-    id: Option<Uuid>,
-    skus: String,
-    barcodes: String,
-    after: String,
-    limit: u32,
+/// Returns the query for the variants with these SKUs.
+fn by_sku(
+    skus: &[&str],
+    market: Option<&str>,
+    locale: Option<&Fallbacks>,
     with_images: bool,
-    end: String,
-    market: Option<String>,
-    locale_tags: Option<String>,
-}
-
-impl Find {
-    fn into_query(mut self) -> Query {
-        // With a parameter, PostgreSQL would plan each execution again, to leave the image out.
-        self.features.extend(self.with_images.then_some("image"));
-        self.features
-            .extend(self.market.is_some().then_some("market"));
-        self.features
-            .extend(self.locale_tags.is_some().then_some("locale"));
-        let query = FIND.query_with(&self.features);
-        let query = match self.id {
-            Some(id) => query.bind(id),
-            None => query.bind(self.skus),
-        };
-        query
-            .bind(self.barcodes)
-            .bind(self.after)
-            .bind(i64::from(self.limit))
-            .bind(self.end)
-            .bind(self.market.unwrap_or_default())
-            .bind(self.locale_tags.unwrap_or_default())
-    }
-}
-
-fn tags_json(locale: &Fallbacks) -> String {
-    json(&locale.tags().collect::<Vec<_>>())
+) -> Query {
+    let statement = if market.is_some() {
+        &WITH_MARKET
+    } else {
+        &BY_SKU
+    };
+    // With a parameter, PostgreSQL would plan each execution again, to leave the image out.
+    let mut flags = Vec::new();
+    flags.extend(with_images.then_some("image"));
+    flags.extend(locale.is_some().then_some("locale"));
+    statement
+        .query_with(&flags)
+        .bind(texts(skus))
+        .bind(locale.map(|locale| json(&locale.tags().collect::<Vec<_>>())))
+        .bind(market.map(str::to_owned))
 }
 
 impl Catalog {
     /// Reads a variant with its image, even if it is [unreadable](FoundVariant::is_unreadable).
     pub async fn variant(&self, id: Uuid) -> Result<Option<FoundVariant>, CatalogError> {
-        let find = Find {
-            features: vec!["id"],
-            id: Some(id),
-            with_images: true,
-            ..Find::default()
-        };
+        let find = BY_ID.query_with(&["image"]).bind(id);
         Ok(self.find_variants(find).await?.pop())
     }
 
@@ -120,12 +134,7 @@ impl Catalog {
         if skus.is_empty() {
             return Ok(Vec::new());
         }
-        let find = Find {
-            features: vec!["skus"],
-            skus: texts(skus),
-            with_images,
-            ..Find::default()
-        };
+        let find = by_sku(skus, None, None, with_images);
         Ok(in_order(&self.find_variants(find).await?, skus))
     }
 
@@ -138,19 +147,12 @@ impl Catalog {
         locale: Option<&Fallbacks>,
         with_images: bool,
     ) -> Result<PricedVariants, CatalogError> {
-        let find = Find {
-            features: vec!["skus"],
-            skus: texts(skus),
-            market: market.map(str::to_owned),
-            locale_tags: locale.map(tags_json),
-            with_images,
-            ..Find::default()
-        };
+        let find = by_sku(skus, market, locale, with_images);
         let read: fn(&Row<'_>) -> Result<_, StoreError> = match market {
             Some(_) => |row| Ok((read_found_variant(row)?, read_joined_market(row)?)),
             None => |row| Ok((read_found_variant(row)?, None)),
         };
-        let rows = find.into_query().read(&self.store, read).await?;
+        let rows = find.read(&self.store, read).await?;
         let (mut variants, mut markets): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
         self.publish_images(&mut variants);
         let update = self.update_prices(variants.iter_mut().map(|found| &mut found.variant));
@@ -173,16 +175,9 @@ impl Catalog {
         details: bool,
         also: PgQuery<T>,
     ) -> Result<(PricedVariants, Vec<T>), StoreError> {
-        let find = Find {
-            features: vec!["skus", "clock"],
-            skus: texts(skus),
-            market: market.map(str::to_owned),
-            locale_tags: locale.map(tags_json),
-            with_images: details,
-            ..Find::default()
-        };
+        let find = by_sku(skus, market, locale, details);
         let mut pipeline = Pipeline::new();
-        let rows = pipeline.add(find.into_query().into_postgres());
+        let rows = pipeline.add(find.into_postgres());
         let previous = details.then(|| pipeline.add(PreviousPrices::query("skus", texts(skus))));
         let also = pipeline.add(also);
         let mut responses = postgres.acquire().await?.send(pipeline).await?;
@@ -232,10 +227,9 @@ impl Catalog {
         check_count("barcode", query.barcodes.len())?;
         let fingerprint = fingerprint(&(&query.skus, &query.barcodes, query.public_only));
         let after: Option<String> = self.read_cursor(&fingerprint, query.cursor.as_deref())?;
-        let mut features = vec!["page"];
-        features.extend((!query.skus.is_empty()).then_some("skus"));
-        features.extend((!query.barcodes.is_empty()).then_some("barcodes"));
-        features.extend(query.public_only.then_some("public"));
+        let mut flags = vec!["image"];
+        flags.extend((!query.skus.is_empty()).then_some("skus"));
+        flags.extend(query.public_only.then_some("public"));
         let mut end = None;
         if query.public_only && query.skus.is_empty() && query.barcodes.is_empty() {
             let start = after.clone().unwrap_or_default();
@@ -243,20 +237,20 @@ impl Catalog {
             let found = find.read(&self.store, |row| row.lossy_text("sku")).await?;
             end = found.into_iter().next();
         }
-        features.extend(end.is_some().then_some("bounded"));
-        let find = Find {
-            features,
-            end: end.clone().unwrap_or_default(),
-            id: None,
-            market: None,
-            locale_tags: None,
-            skus: texts(&normalized(&query.skus)),
-            barcodes: texts(&query.barcodes),
-            after: after.clone().unwrap_or_default(),
-            // One more row shows whether there is another page, and one may be dropped below.
-            limit: limit + 2,
-            with_images: true,
+        flags.extend(end.is_some().then_some("bounded"));
+        let statement = if query.barcodes.is_empty() {
+            &PAGE
+        } else {
+            &PAGE_BY_BARCODE
         };
+        let find = statement
+            .query_with(&flags)
+            .bind(texts(&normalized(&query.skus)))
+            .bind(texts(&query.barcodes))
+            .bind(after.clone().unwrap_or_default())
+            // One more row shows whether there is another page, and one may be dropped below.
+            .bind(i64::from(limit + 2))
+            .bind(end.clone());
         let mut items = self.find_variants(find).await?;
         // A SKU that is not UTF-8 can sort after its own replacement, and would then start every further page.
         items.retain(|found| Some(&found.variant.fields.sku) != after.as_ref());
@@ -293,8 +287,8 @@ impl Catalog {
         skus: &[&str],
         wait: bool,
     ) -> Result<Vec<String>, CatalogError> {
-        let features: &[&str] = if wait { &[] } else { &["skip"] };
-        let lock = LOCK.query_with(features).bind(texts(skus));
+        let flags: &[&str] = if wait { &[] } else { &["skip"] };
+        let lock = LOCK.query_with(flags).bind(texts(skus));
         Ok(lock.run_in(tx, |row| row.get("sku")).await?)
     }
 
@@ -314,8 +308,7 @@ impl Catalog {
             })
     }
 
-    async fn find_variants(&self, find: Find) -> Result<Vec<FoundVariant>, CatalogError> {
-        let query = find.into_query();
+    async fn find_variants(&self, query: Query) -> Result<Vec<FoundVariant>, CatalogError> {
         let mut found = query.read(&self.store, read_found_variant).await?;
         self.publish_images(&mut found);
         Ok(found)

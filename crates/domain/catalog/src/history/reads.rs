@@ -32,8 +32,13 @@ pub(crate) static SKIPS: Statement = statement("history_skips", include_str!("sk
 pub(crate) static CHANGED_PRODUCTS: Statement = statement(
     "history_changes",
     "SELECT DISTINCT product_id AS id
-    FROM stanchion_catalog.changes --? !stock
-    FROM stanchion_catalog.stock_changes --? stock
+    FROM stanchion_catalog.changes
+    WHERE action_id = $1 AND product_id >= $2 ORDER BY product_id LIMIT $3",
+);
+pub(crate) static PRODUCTS_WITH_STOCK_CHANGES: Statement = statement(
+    "history_changes",
+    "SELECT DISTINCT product_id AS id
+    FROM stanchion_catalog.stock_changes
     WHERE action_id = $1 AND product_id >= $2 ORDER BY product_id LIMIT $3",
 );
 
@@ -161,11 +166,11 @@ impl Catalog {
         limit: u32,
     ) -> Result<Page<ActionView>, CatalogError> {
         let before = self.read_cursor::<Uuid>(ACTION_LIST, cursor)?;
-        let mut features = Vec::new();
-        features.extend(filter.author.is_some().then_some("author"));
-        features.extend(filter.hide_edits.then_some("without_edits"));
+        let mut flags = Vec::new();
+        flags.extend(filter.author.is_some().then_some("author"));
+        flags.extend(filter.hide_edits.then_some("without_edits"));
         let query = ACTIONS
-            .query_with(&features)
+            .query_with(&flags)
             .bind(before.unwrap_or(Uuid::max()))
             .bind(i64::from(limit) + 1)
             .bind(filter.author);
@@ -267,9 +272,9 @@ impl Catalog {
         limit: u32,
     ) -> Result<Vec<Uuid>, StoreError> {
         let mut ids = BTreeSet::new();
-        for features in [&[][..], &["stock"]] {
-            let query = CHANGED_PRODUCTS
-                .query_with(features)
+        for statement in [&CHANGED_PRODUCTS, &PRODUCTS_WITH_STOCK_CHANGES] {
+            let query = statement
+                .query()
                 .bind(action)
                 .bind(from)
                 .bind(i64::from(limit));

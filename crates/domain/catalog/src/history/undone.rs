@@ -15,6 +15,8 @@ use crate::Catalog;
 use crate::sql::statement;
 
 pub(crate) static UNDOS: Statement = statement("history_undos", include_str!("undone.sql"));
+pub(crate) static PRODUCT_UNDOS: Statement =
+    statement("history_undos", include_str!("undone_product.sql"));
 
 /// The undo that has reverted a change. It must be among the shop's latest 1,000, and must not have been undone completely itself.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
@@ -73,7 +75,7 @@ impl Catalog {
         let Some(oldest) = entries.iter().map(|entry| entry.action_id).min() else {
             return Ok(());
         };
-        let query = UNDOS.query_with(&["product"]).bind(oldest).bind(product);
+        let query = PRODUCT_UNDOS.query().bind(oldest).bind(product);
         let undos = query.read(&self.store, read_undo).await?;
         for entry in entries {
             let target = Target {
