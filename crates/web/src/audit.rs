@@ -36,8 +36,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const COUNT_INTERVAL: Duration = Duration::from_mins(10);
 const PRUNE_INTERVAL: Duration = Duration::from_hours(1);
 const PRUNE: &str = "DELETE FROM stanchion_web.audit_log
-    WHERE id {in SELECT id FROM stanchion_web.audit_log WHERE occurred_at < now() - $1::interval ORDER BY occurred_at LIMIT 1000} --? postgres
-    WHERE id {in SELECT id FROM stanchion_web.audit_log WHERE occurred_at < now() - $1 ORDER BY occurred_at LIMIT 1000} --? !postgres
+    WHERE id {in SELECT id FROM stanchion_web.audit_log WHERE occurred_at < now() - $1::interval ORDER BY occurred_at LIMIT 1000}
     RETURNING id";
 
 stanchion_kernel::section! {

@@ -106,11 +106,11 @@ async fn by_variants(
 /// Reads the products for a JSON array of `count` keys, each once and in any order.
 async fn read(
     postgres: &Postgres,
-    feature: &'static str,
+    flag: &'static str,
     keys: String,
     count: usize,
 ) -> Result<Vec<Option<Product>>, StoreError> {
-    let rows = query(PRODUCTS_POSTGRES.postgres(&[feature]).sql)
+    let rows = query(PRODUCTS_POSTGRES.postgres(&[flag]).sql)
         .bind(keys)
         .fetch_all(postgres.pool());
     from_rows(

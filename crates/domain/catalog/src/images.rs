@@ -39,29 +39,26 @@ const OF_SOURCE: &str = select_images!("source = $1 AND state = 'ready'
 const PRODUCT_OF: &str = "SELECT product_id FROM stanchion_catalog.images WHERE id = $1";
 // SQLite uses a partial index only if the statement repeats its condition.
 const PENDING: &str = "SELECT id FROM stanchion_catalog.images WHERE state = 'pending' AND id > $1
-    AND state IN ('pending', 'orphaned') --? !postgres
+    AND state IN ('pending', 'orphaned')
     ORDER BY id LIMIT $2";
 const ORPHANED: &str =
     "SELECT id FROM stanchion_catalog.images WHERE state = 'orphaned' AND id > $1
-    AND state IN ('pending', 'orphaned') --? !postgres
+    AND state IN ('pending', 'orphaned')
     ORDER BY id LIMIT $2";
 const INSERT: &str = "INSERT INTO stanchion_catalog.images (
         id, position, alt, source, is_listed, inbox, state, product_id, content_hash, media_type, bytes, width, height, created_at,
         renditions)
     VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, now(),
-        $14::jsonb) --? postgres
-        $14) --? !postgres";
+        $14::jsonb)";
 const UPDATE: &str = "UPDATE stanchion_catalog.images SET position = $2, alt = $3, source = $4, is_listed = $5, inbox = $6 WHERE id = $1";
 const SETTLE: &str = "UPDATE stanchion_catalog.images SET state = $2,
-        renditions = $3::jsonb --? postgres
-        renditions = $3 --? !postgres
+        renditions = $3::jsonb
     WHERE id = $1";
 const REMOVE: &str = "DELETE FROM stanchion_catalog.images WHERE id = $1";
 const FORGET: &str = "DELETE FROM stanchion_catalog.images WHERE id = $1 AND state = 'orphaned'";
 static LINK: Statement = statement("image_link", "UPDATE stanchion_catalog.variants SET
         (version, updated_at) = (SELECT version, updated_at FROM stanchion_catalog.products WHERE id = $1),
-        image_ids = $3::text::json --? postgres
-        image_ids = $3 --? !postgres
+        image_ids = $3::text::json
     WHERE id {in ids $2}");
 
 impl Catalog {

@@ -36,7 +36,7 @@ pub(crate) static FIRST_CURRENCY: Statement = statement(
     "INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, $1) ON CONFLICT DO NOTHING",
 );
 pub(crate) const LOCK_SHOP: &str = "SELECT currency FROM stanchion_catalog.shop WHERE id = 1
-    FOR UPDATE --? postgres";
+    FOR UPDATE";
 const SET_CURRENCY: &str = "INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, $1)
     ON CONFLICT (id) DO UPDATE SET currency = excluded.currency";
 pub(crate) static USED_CURRENCY: Statement = statement(

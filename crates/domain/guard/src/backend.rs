@@ -65,7 +65,7 @@ const HAS_UNAUDITED: &str =
     "SELECT id FROM stanchion_guard.entries WHERE NOT is_audited ORDER BY id LIMIT 1";
 const UNAUDITED: &str =
     "SELECT id, entry FROM stanchion_guard.entries WHERE NOT is_audited ORDER BY id LIMIT 100
-    FOR UPDATE SKIP LOCKED --? postgres";
+    FOR UPDATE SKIP LOCKED";
 
 /// Creates a query on a reserved connection, because mitigations are needed most while the pool is exhausted.
 fn query(name: &'static str, sql: &'static str) -> Query {
@@ -183,7 +183,7 @@ pub(crate) async fn register(
     register.execute(store).await?;
     let expire = "DELETE FROM stanchion_guard.servers WHERE name {in SELECT name
         FROM stanchion_guard.servers WHERE expires_at <= now()
-        FOR UPDATE SKIP LOCKED --? postgres
+        FOR UPDATE SKIP LOCKED
     }";
     query("guard_expire", expire).execute(store).await
 }

@@ -73,7 +73,7 @@ impl Registration {
         // Rows that another client has locked are skipped, because they must not delay the renewal.
         let expire = "DELETE FROM stanchion_limiter.servers WHERE id {in SELECT id
             FROM stanchion_limiter.servers WHERE seen_at < now() - $1
-            FOR UPDATE SKIP LOCKED --? postgres
+            FOR UPDATE SKIP LOCKED
         }";
         let expire = Query::new("limit_servers_expire", expire).bind_duration(EXPIRY);
         expire.execute(&self.store).await?;

@@ -15,8 +15,7 @@ pub(crate) const READ: &str = "SELECT location, CASE WHEN counted_at = stopped_a
     FROM stanchion_stock.last_counts WHERE sku = $1 AND epoch = $2";
 /// `counted_at` is the later one of the two times, as release 0.2 expects.
 const REPLACE: &str = "INSERT INTO stanchion_stock.last_counts AS c (sku, epoch, location, shelf_counted_at, counted_at)
-    VALUES ($1, $2, $3, timestamptz 'epoch' + $4, timestamptz 'epoch' + $4) --? postgres
-    VALUES ($1, $2, $3, $4, $4) --? !postgres
+    VALUES ($1, $2, $3, timestamptz 'epoch' + $4, timestamptz 'epoch' + $4)
     ON CONFLICT (sku, epoch, location) DO UPDATE
     SET shelf_counted_at = excluded.counted_at,
         counted_at = CASE WHEN c.stopped_at > excluded.counted_at THEN c.stopped_at ELSE excluded.counted_at END";

@@ -17,10 +17,8 @@ pub const MAX_LOCATION_NAME: usize = 200;
 
 pub(crate) const LIST: &str =
     "SELECT code, name, priority, sellable, public FROM stanchion_stock.locations";
-const LOCK: &str = "SELECT 1
-    FROM pg_advisory_xact_lock(hashtextextended('stanchion locations', 0)) --? postgres";
 const LOCK_ONE: &str = "SELECT 1 FROM stanchion_stock.locations WHERE code = $1
-    FOR UPDATE --? postgres";
+    FOR UPDATE";
 const PUT: &str = "INSERT INTO stanchion_stock.locations (code, name, priority, sellable, public) VALUES ($1, $2, $3, $4, $5)
     ON CONFLICT (code) DO UPDATE SET name = excluded.name, priority = excluded.priority, sellable = excluded.sellable, public = excluded.public";
 const IMPORTED_NAMES: &str =
@@ -93,7 +91,7 @@ impl Locations {
             return Err(StockError::LocationInUse { sku: None });
         }
         let mut tx = self.0.begin().await?;
-        Query::new("stock_lock_locations", LOCK)
+        Query::advisory_lock("stock_lock_locations", "stanchion locations")
             .run_in(&mut tx, |_| Ok(()))
             .await?;
         let stored = Query::new("stock_locations", LIST).run_in(&mut tx, location);

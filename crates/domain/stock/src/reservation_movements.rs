@@ -31,8 +31,7 @@ const FAR_FUTURE: Timestamp = Timestamp::from_micros(1 << 60);
 pub(crate) const FIRST_SINCE: &str = include_str!("reservation_movements/first_since.sql");
 pub(crate) const IN_RANGE: &str =
     "SELECT sku, kind, location, on_hand_delta, reserved_delta, confirmed_delta, unapplied_delta, author_name, occurred_at,
-    at AS moved_at --? postgres
-    at_us AS moved_at --? !postgres
+    at AS moved_at
     FROM stanchion_stock.stock_movements
     WHERE sku = $1 AND version >= $2 AND version < $3 AND reservation_id = $4 ORDER BY version LIMIT $5";
 
@@ -199,8 +198,7 @@ mod tests {
         "INSERT INTO stanchion_stock.stock (sku, on_hand, reserved, version, low_stock, updated_at)
         VALUES ('A', 0, 0, 900000, 0, now())";
     const MOVEMENT: &str = "INSERT INTO stanchion_stock.stock_movements (sku, version, kind, on_hand_delta, reserved_delta, reservation_id,
-        at) VALUES ('A', $1, 'reserved', 0, $1, $2, timestamptz 'epoch' + $3) --? postgres
-        at_us) VALUES ('A', $1, 'reserved', 0, $1, $2, $3) --? !postgres";
+        at) VALUES ('A', $1, 'reserved', 0, $1, $2, timestamptz 'epoch' + $3)";
 
     /// A best seller has one movement each second, of which only a few are stored here. The retention has removed the first 300,000.
     async fn examine_a_long_ledger(store: &Store) {

@@ -25,15 +25,12 @@ const PAGE: i64 = 1_000;
 /// expire long before their reservations are old.
 const MAX_NAMED: usize = 100_000;
 
-const LOCK: &str = "SELECT 1
-    FROM pg_advisory_xact_lock(hashtextextended('stanchion retention', 0)) --? postgres";
 const CUTOFF: &str = "SELECT now() - $1 AS cutoff_at";
 pub(crate) const FIRST_MOVEMENTS: &str = include_str!("retention/first_movements.sql");
 pub(crate) const OLDEST: &str =
     "SELECT version, coalesce(location, 'default') AS location, on_hand_delta AS on_hand, reserved_delta AS reserved,
     confirmed_delta AS confirmed, coalesce(limit_delta, 0) AS backorder_limit,
-    at AS moved_at --? postgres
-    at_us AS moved_at --? !postgres
+    at AS moved_at
     FROM stanchion_stock.stock_movements WHERE sku = $1 ORDER BY version LIMIT $2";
 const CARRY_FORWARD: &str = include_str!("retention/carry_forward.sql");
 pub(crate) const DELETE_MOVEMENTS: &str =
@@ -155,7 +152,7 @@ impl Retention {
     async fn fold(&self, sku: &str, cutoff: Timestamp) -> Result<usize, StoreError> {
         let mut tx = self.0.begin().await?;
         // Two processes that read the same movements would add them twice.
-        Query::new("stock_lock_retention", LOCK)
+        Query::advisory_lock("stock_lock_retention", "stanchion retention")
             .run_in(&mut tx, |_| Ok(()))
             .await?;
         let oldest = Query::new("stock_oldest", OLDEST)

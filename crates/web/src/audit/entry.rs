@@ -12,9 +12,6 @@ use stanchion_store::query::{Query, for_sqlite};
 use super::Action;
 use crate::caller::Caller;
 
-/// A lock on the table itself would also make writers wait for autovacuum and for the retention. SQLite has only one writer anyway.
-const LOCK: &str = "SELECT 1
-    FROM pg_advisory_xact_lock(hashtextextended('stanchion audit log', 0)) --? postgres";
 const INSERT: &str = include_str!("insert.sql");
 /// Length at which ids and names are cut off. A token's subject, for example, is chosen by another system.
 const MAX_TEXT_CHARS: usize = 300;
@@ -149,7 +146,9 @@ impl Entry {
             .bind(self.target_name)
             .bind(Value::Object(self.details).to_string());
         // The lock is a statement of its own, so that the insert's snapshot has the entry of the lock's previous holder.
-        vec![Query::new("audit_lock", LOCK), insert]
+        // A lock on the table would also make writers wait for autovacuum and for the retention.
+        let lock = Query::advisory_lock("audit_lock", "stanchion audit log");
+        vec![lock, insert]
     }
 
     /// Adds the entry to a SQLite file that no server uses, such as a backup that is being restored.

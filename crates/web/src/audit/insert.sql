@@ -2,7 +2,6 @@ INSERT INTO stanchion_web.audit_log (id, occurred_at, action, actor, actor_name,
 VALUES (
     greatest((SELECT max(id) + 1 FROM stanchion_web.audit_log), (extract(epoch FROM clock_timestamp()) * 1000000)::bigint), --? postgres
     max((SELECT coalesce(max(id), 0) + 1 FROM stanchion_web.audit_log), now()), --? !postgres
-    coalesce('epoch'::timestamptz + $1::bigint * interval '1 microsecond', clock_timestamp()), --? postgres
-    coalesce($1, now()), --? !postgres
+    coalesce(timestamptz 'epoch' + $1 * interval '1 microsecond', clock_timestamp()),
     $2, $3, $4, $5, $6, $7, $8
 )

@@ -67,15 +67,13 @@ impl AuditLog {
             filter.since.map(|since| ("since", since)),
             filter.until.map(|until| ("until", until)),
         ];
-        let mut features = Vec::new();
-        features.extend(filter.is_oldest_first.then_some("oldest_first"));
-        features.extend(texts.iter().flatten().map(|(feature, _)| *feature));
-        features.extend(times.iter().flatten().map(|(feature, _)| *feature));
+        let mut flags = Vec::new();
+        flags.extend(filter.is_oldest_first.then_some("oldest_first"));
+        flags.extend(texts.iter().flatten().map(|(flag, _)| *flag));
+        flags.extend(times.iter().flatten().map(|(flag, _)| *flag));
 
         let start = if filter.is_oldest_first { 0 } else { i64::MAX };
-        let mut query = LIST
-            .query_with(&features)
-            .bind(filter.cursor.unwrap_or(start));
+        let mut query = LIST.query_with(&flags).bind(filter.cursor.unwrap_or(start));
         for (_, text) in texts.into_iter().flatten() {
             query = query.bind(text);
         }
@@ -110,7 +108,7 @@ mod tests {
     use crate::audit::PRUNE;
     use crate::keys::MIGRATIONS;
 
-    const FEATURES: [&[&str]; 5] = [
+    const FLAGS: [&[&str]; 5] = [
         &[],
         &["oldest_first"],
         &["action"],
@@ -128,7 +126,7 @@ mod tests {
             SELECT n, now() + n * interval '1 minute', 'a' || n % 20, 'p' || n % 50, 't' || n % 500, '{}' \
             FROM generate_series(1, 20000) AS n; ANALYZE";
         database.psql(fill).await;
-        let lists = FEATURES.map(|features| LIST.postgres(features).sql);
+        let lists = FLAGS.map(|flags| LIST.postgres(flags).sql);
         for sql in lists.into_iter().chain([for_postgres(PRUNE)]) {
             let plan = database.plan(sql, Plan::Generic).await;
             assert!(
@@ -144,7 +142,7 @@ mod tests {
         for migration in MIGRATIONS.sqlite {
             file.execute(migration.sql);
         }
-        let lists = FEATURES.map(|features| LIST.sqlite(features).sql);
+        let lists = FLAGS.map(|flags| LIST.sqlite(flags).sql);
         for sql in lists.into_iter().chain([for_sqlite(PRUNE)]) {
             let plan = file.plan(sql);
             assert!(plan.contains("SEARCH") && !plan.contains("SCAN"), "{plan}");

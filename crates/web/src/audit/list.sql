@@ -7,10 +7,8 @@ WHERE id < :cursor --? !oldest_first
     AND action LIKE :kind || '.%' --? kind
     AND actor = :actor --? actor
     AND target = :target --? target
-    AND occurred_at >= 'epoch'::timestamptz + :since::bigint * interval '1 microsecond' --? since postgres
-    AND occurred_at >= :since --? since !postgres
-    AND occurred_at < 'epoch'::timestamptz + :until::bigint * interval '1 microsecond' --? until postgres
-    AND occurred_at < :until --? until !postgres
+    AND occurred_at >= timestamptz 'epoch' + :since * interval '1 microsecond' --? since
+    AND occurred_at < timestamptz 'epoch' + :until * interval '1 microsecond' --? until
 ORDER BY id --? oldest_first
 ORDER BY id DESC --? !oldest_first
 LIMIT :limit

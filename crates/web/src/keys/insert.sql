@@ -2,7 +2,7 @@
 WITH creator AS (
     SELECT expires_at FROM stanchion_web.keys
     WHERE id = $6 AND revoked_at IS NULL AND coalesce(expires_at > now(), true)
-    FOR SHARE --? postgres
+    FOR SHARE
 ), ends AS (
     SELECT now() + $5 AS expires_at UNION ALL SELECT expires_at FROM creator
 )

@@ -345,8 +345,7 @@ pub(super) async fn extend_session(
     lifetime: Duration,
 ) -> Result<(), StoreError> {
     let sql = "UPDATE stanchion_web.sessions
-        SET expires_at = least(now() + $2, created_at + $3) --? postgres
-        SET expires_at = min(now() + $2, created_at + $3) --? !postgres
+        SET expires_at = least(now() + $2, created_at + $3)
         WHERE id = $1 AND expires_at > now()
             AND EXISTS (SELECT 1 FROM stanchion_web.people AS p WHERE p.id = person_id AND role_group IS NULL)";
     let extend = Query::new("session_extend", sql)

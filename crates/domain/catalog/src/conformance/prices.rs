@@ -126,8 +126,7 @@ pub(super) async fn a_sale_starts_and_ends_once_and_keeps_preconditions_valid(su
 
 pub(super) async fn a_sale_in_a_market_starts_and_ends_once(subject: Subject) {
     const MOVE_DATE: &str = "UPDATE stanchion_catalog.variants SET
-        markets = CAST(CAST($1 AS text) AS json), --? postgres
-        markets = $1, --? !postgres
+        markets = $1::text::json,
         markets_change_at = coalesce(repriced_at, updated_at) + $2";
     const NEXT_DATE: &str = "SELECT markets_change_at FROM stanchion_catalog.variants";
     const TICK: Duration = Duration::from_micros(1);

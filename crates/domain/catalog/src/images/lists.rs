@@ -28,8 +28,7 @@ const PUT_LISTS: &str = "INSERT INTO stanchion_catalog.image_lists (product_id, 
     SELECT unhex(value ->> 'product', '-'), value -> 'listed' FROM json_each($1) WHERE true --? !postgres
     ON CONFLICT (product_id) DO UPDATE SET list = excluded.list";
 pub(super) const PUT_APPLIED: &str = "UPDATE stanchion_catalog.image_lists
-    SET downloaded = $2::text::json --? postgres
-    SET downloaded = $2 --? !postgres
+    SET downloaded = $2::text::json
     WHERE product_id = $1";
 
 impl Catalog {

@@ -15,9 +15,6 @@ use crate::{
     Catalog, CatalogError, FieldError, LOCALE_TOPIC, Labels, LanguageTag, Locale, LocaleStatus,
 };
 
-/// One lock for all locales, because their number is limited. SQLite has only one writer anyway.
-const LOCK: &str = "SELECT 1
-    FROM pg_advisory_xact_lock(hashtextextended('stanchion locales', 0)) --? postgres";
 const SAVE: &str = include_str!("save.sql");
 
 /// A change of a locale. What it does not name keeps its value.
@@ -82,7 +79,8 @@ impl Catalog {
         let encoded = encode(&labels)?;
 
         let mut tx = self.store.begin().await?;
-        Query::new("locales_lock", LOCK)
+        // One lock for all locales, because their number is limited.
+        Query::advisory_lock("locales_lock", "stanchion locales")
             .run_in(&mut tx, |_| Ok(()))
             .await?;
         let (same, others): (Vec<_>, Vec<_>) = VERSIONS

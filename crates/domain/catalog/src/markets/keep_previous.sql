@@ -2,6 +2,5 @@
 INSERT INTO stanchion_catalog.former_markets
     (key, status, rate, rounding_step, rounding_ending, follows_sales, version, updated_at, replaced_at)
 SELECT key, status, rate, rounding_step, rounding_ending, follows_sales, version, updated_at,
-    greatest(clock_timestamp(), updated_at + interval '1 microsecond') --? postgres
-    max(now(), updated_at + 1) --? !postgres
+    greatest(clock_timestamp(), updated_at + interval '1 microsecond')
 FROM stanchion_catalog.markets WHERE key = $1

@@ -18,7 +18,7 @@ const MAX_STEP: u32 = 1_000_000_000;
 const MAX_RATE_CHANGE: u8 = 20;
 
 const LOCK: &str = "SELECT 1 FROM stanchion_catalog.markets WHERE key = $1
-    FOR UPDATE --? postgres";
+    FOR UPDATE";
 /// This reads all variants. An index would slow down every change of a price, for a query that runs about once a day.
 const HIGHEST_PRICE: &str =
     "SELECT sku, regular_price FROM stanchion_catalog.variants ORDER BY regular_price DESC LIMIT 1";

@@ -5,5 +5,5 @@ DELETE FROM stanchion_catalog.search_misses WHERE q {in SELECT q FROM stanchion_
         q NOT IN (SELECT q FROM stanchion_catalog.search_misses ORDER BY count DESC, last_counted_at DESC, q LIMIT $1)
         AND q NOT IN (SELECT q FROM stanchion_catalog.search_misses ORDER BY last_counted_at DESC, q LIMIT $1)
     )
-    FOR UPDATE SKIP LOCKED --? postgres
+    FOR UPDATE SKIP LOCKED
 }

@@ -4,5 +4,5 @@ DELETE FROM stanchion_catalog.locale_search_misses WHERE locale = $1 AND q {in S
         q NOT IN (SELECT q FROM stanchion_catalog.locale_search_misses WHERE locale = $1 ORDER BY count DESC, last_counted_at DESC, q LIMIT $2)
         AND q NOT IN (SELECT q FROM stanchion_catalog.locale_search_misses WHERE locale = $1 ORDER BY last_counted_at DESC, q LIMIT $2)
     ))
-    FOR UPDATE SKIP LOCKED --? postgres
+    FOR UPDATE SKIP LOCKED
 }

@@ -169,11 +169,11 @@ fn lock_rows(writes: &[Write], categories: &[&str], if_locked: IfLocked) -> PgQu
         [single] => derived_slug(single),
         _ => None,
     };
-    let features: &[&str] = match if_locked {
+    let flags: &[&str] = match if_locked {
         IfLocked::Wait => &[],
         IfLocked::Skip => &["skip"],
     };
-    let mut lock = query(LOCK.postgres(features).sql)
+    let mut lock = query(LOCK.postgres(flags).sql)
         .bind(of_each(writes, |write| write.id))
         .bind(writes.iter().any(Write::adds_product))
         .bind(categories)

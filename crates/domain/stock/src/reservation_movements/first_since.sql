@@ -5,8 +5,7 @@ WITH RECURSIVE search (earlier, step) AS (
     SELECT CAST(0 AS bigint), CAST(1099511627776 AS bigint)
     UNION ALL
     SELECT earlier + CASE WHEN (
-        SELECT at >= timestamptz 'epoch' + $2 --? postgres
-        SELECT at_us >= $2 --? !postgres
+        SELECT at >= timestamptz 'epoch' + $2
         FROM stanchion_stock.stock_movements WHERE sku = $1 AND version <= earlier + step ORDER BY version DESC LIMIT 1
     ) THEN 0 ELSE step END, step / 2
     FROM search WHERE step > 0

@@ -175,8 +175,7 @@ async fn let_a_month_pass(subject: &Subject) {
         "DELETE FROM stanchion_stock.requests WHERE route = 'internal'",
         "ALTER TABLE stanchion_stock.stock_movements DISABLE TRIGGER append_only --? postgres
         DROP TRIGGER IF EXISTS stanchion_stock_no_update --? !postgres",
-        "UPDATE stanchion_stock.stock_movements SET at = at - interval '30 days' --? postgres
-        UPDATE stanchion_stock.stock_movements SET at_us = at_us - 2592000000000 --? !postgres",
+        "UPDATE stanchion_stock.stock_movements SET at = at - 2592000000000 * interval '1 microsecond'",
         "ALTER TABLE stanchion_stock.stock_movements ENABLE TRIGGER append_only --? postgres
         SELECT 1 --? !postgres",
     ];

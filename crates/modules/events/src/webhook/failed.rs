@@ -56,7 +56,7 @@ impl Webhook {
         let sql = "INSERT INTO stanchion_events.failed_events
                 (name, event_id, event_type, subject, body, error, retries, failed_at, retry_at)
             SELECT name, $3, $4, $5, $6, $7, 0, now(), now() FROM stanchion_events.webhooks WHERE name = $1 AND revision = $2
-            FOR KEY SHARE --? postgres
+            FOR KEY SHARE
             ON CONFLICT (name, event_id) DO UPDATE SET error = $7, retries = 0, retry_at = now()";
         let insert = self
             .row

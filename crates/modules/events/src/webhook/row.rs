@@ -73,9 +73,7 @@ impl Record {
 
     /// Like [`Record::all`], and makes other changes wait until the transaction ends. SQLite has only one writer anyway.
     pub(crate) async fn lock_all(tx: &mut Tx) -> Result<Vec<Self>, StoreError> {
-        let sql = "SELECT 1
-            FROM pg_advisory_xact_lock(hashtextextended('stanchion webhooks', 0)) --? postgres";
-        let lock = Query::new("webhook_lock", sql);
+        let lock = Query::advisory_lock("webhook_lock", "stanchion webhooks");
         lock.run_in(tx, |_| Ok(())).await?;
         let all = Query::new("webhook_list", RECORDS);
         all.run_in(tx, Self::read).await

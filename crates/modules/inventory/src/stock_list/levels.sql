@@ -34,8 +34,7 @@ WITH bundles AS (
         CASE WHEN p.status = 'active' AND NOT v.enabled THEN 'draft' ELSE p.status END AS status,
         CASE
             WHEN b.sku IS NOT NULL THEN b.available
-            WHEN s.unsellable -> $1 IS NOT NULL THEN 0 --? postgres
-            WHEN s.unsellable -> ('$."' || $1 || '"') IS NOT NULL THEN 0 --? !postgres
+            WHEN s.unsellable -> $1 IS NOT NULL THEN 0
             WHEN NOT v.track_stock THEN NULL
             WHEN $1 <> 'default' THEN
                 (s.elsewhere -> $1 -> 'on_hand')::bigint - (s.elsewhere -> $1 -> 'reserved')::bigint --? postgres
@@ -59,8 +58,7 @@ WITH bundles AS (
         WHEN $1 = 'default' THEN s.components IS NULL AND (s.default_stocked
             OR coalesce(s.elsewhere - '', '{}') = '{}') --? postgres
             OR coalesce(json_remove(s.elsewhere, '$.""'), '{}') = '{}') --? !postgres
-        ELSE coalesce(s.elsewhere -> $1, s.unsellable -> $1) IS NOT NULL --? postgres
-        ELSE coalesce(s.elsewhere -> ('$."' || $1 || '"'), s.unsellable -> ('$."' || $1 || '"')) IS NOT NULL --? !postgres
+        ELSE coalesce(s.elsewhere -> $1, s.unsellable -> $1) IS NOT NULL
     END
 ), levels AS (
     SELECT sku, product_id, status, name_key, barcode, available, name_key || ' ' || lower(sku) || ' ' || coalesce(barcode, '') AS words,

@@ -28,9 +28,6 @@ use super::{Products, WriteOff, retried};
 
 mod counts;
 
-const LOCK_BUNDLES: &str = "SELECT 1
-    FROM pg_advisory_xact_lock(hashtextextended('stanchion bundles', 0)) --? postgres";
-
 /// The result of a write.
 pub(crate) struct Stored {
     pub(crate) saved: Saved,
@@ -337,7 +334,7 @@ pub(super) fn stale() -> StoreError {
 }
 
 pub(super) async fn lock_bundles(tx: &mut Tx) -> Result<(), ShopError> {
-    Query::new("product_lock_bundles", LOCK_BUNDLES)
+    Query::advisory_lock("product_lock_bundles", "stanchion bundles")
         .run_in(tx, |_| Ok(()))
         .await?;
     Ok(())

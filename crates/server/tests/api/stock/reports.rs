@@ -124,8 +124,7 @@ async fn backdate(shop: &Shop, by: Duration) {
     for sql in [
         "UPDATE stanchion_stock.reservations SET created_at = created_at - $1, confirmed_at = confirmed_at - $1,
             settled_at = settled_at - $1 WHERE created_at + $2 > now()",
-        "UPDATE stanchion_stock.stock_movements SET at = at - $1 WHERE at + $2 > now() --? postgres
-        UPDATE stanchion_stock.stock_movements SET at_us = at_us - $1 WHERE at_us + $2 > now() --? !postgres",
+        "UPDATE stanchion_stock.stock_movements SET at = at - $1 WHERE at + $2 > now()",
         "UPDATE stanchion_catalog.variants SET created_at = created_at - $1 WHERE created_at + $2 > now()",
     ] {
         let query = Query::new("test", sql)
