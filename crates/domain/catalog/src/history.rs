@@ -31,7 +31,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use stanchion_kernel::{Author, Timestamp, Uuid};
 use stanchion_store::query::Row;
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::{Dialect, Statement, StoreError};
 use utoipa::ToSchema;
 
 pub use self::batch::Batch;
@@ -64,43 +64,39 @@ pub(crate) static RECENT: Statement = statement(
     "SELECT id FROM stanchion_catalog.actions WHERE author_id = $1 AND author_id <> '' AND id >= $2 ORDER BY id DESC LIMIT 100",
 );
 
-/// Builds a statement that removes up to `$2` rows of the actions before `$1`. The column `key`
-/// identifies a row, and `action` has the id of its action.
-macro_rules! prune {
-    ($table:literal, key = $key:literal, action = $action:literal) => {
-        statement(
-            "history_prune",
-            concat!(
-                "DELETE FROM stanchion_catalog.",
-                $table,
-                " WHERE ",
-                $key,
-                " {in SELECT ",
-                $key,
-                "
-                    FROM stanchion_catalog.",
-                $table,
-                "
-                    WHERE ",
-                $action,
-                " < $1 ORDER BY ",
-                $action,
-                " LIMIT $2
-                    FOR UPDATE SKIP LOCKED
-                }
-                RETURNING 1"
-            ),
-        )
-    };
+/// The statement that cleans up each table, and how long its rows are kept.
+pub(crate) static PRUNE: [(Statement, Duration); 5] = [
+    (prune(|_| table("actions", "id", "id")), RETENTION),
+    (
+        prune(|_| table("runs", "action_id", "action_id")),
+        CHANGE_RETENTION,
+    ),
+    (
+        prune(|_| table("run_items", "ctid", "action_id")),
+        CHANGE_RETENTION,
+    ),
+    (
+        prune(|_| table("changes", "ctid", "action_id")),
+        CHANGE_RETENTION,
+    ),
+    (
+        prune(|_| table("stock_changes", "ctid", "action_id")),
+        CHANGE_RETENTION,
+    ),
+];
+
+const fn prune(table: fn(Dialect) -> Vec<(&'static str, String)>) -> Statement {
+    Statement::new("history_prune", include_str!("history/prune.sql")).with_placeholders(table)
 }
 
-pub(crate) static PRUNE_ACTIONS: Statement = prune!("actions", key = "id", action = "id");
-pub(crate) static PRUNE_DETAILS: [Statement; 4] = [
-    prune!("runs", key = "action_id", action = "action_id"),
-    prune!("run_items", key = "ctid", action = "action_id"),
-    prune!("changes", key = "ctid", action = "action_id"),
-    prune!("stock_changes", key = "ctid", action = "action_id"),
-];
+/// Returns the placeholders of `prune.sql` for one table.
+fn table(name: &str, key: &str, action: &str) -> Vec<(&'static str, String)> {
+    vec![
+        ("{table}", format!("stanchion_catalog.{name}")),
+        ("{key}", key.to_owned()),
+        ("{action}", action.to_owned()),
+    ]
+}
 
 /// One thing that an author does, with any number of changes.
 #[derive(Clone, Debug)]
@@ -179,11 +175,10 @@ impl Catalog {
     pub async fn prune_history(&self, limit: u32) -> Result<usize, CatalogError> {
         let now = self.database_time().await?;
         let mut rows = 0;
-        let details = PRUNE_DETAILS.iter().map(|prune| (prune, CHANGE_RETENTION));
-        for (prune, retention) in std::iter::once((&PRUNE_ACTIONS, RETENTION)).chain(details) {
+        for (prune, retention) in &PRUNE {
             let prune = prune
                 .query()
-                .bind(first_id_at(now.saturating_sub(retention)))
+                .bind(first_id_at(now.saturating_sub(*retention)))
                 .bind(i64::from(limit));
             rows += self.clean_up(prune).await?;
         }

@@ -34,16 +34,6 @@ macro_rules! find {
 
 pub(crate) static BY_ID: Statement = statement("variant_get", find!("WHERE v.id = $1"));
 pub(crate) static BY_SKU: Statement = statement("variant_get", find!("WHERE v.sku {in texts $1}"));
-pub(crate) static WITH_MARKET: Statement = statement(
-    "variant_get",
-    concat!(
-        "SELECT found.*, m.key AS market_key, m.currency AS market_currency, m.version AS market_version,
-            m.updated_at AS market_updated_at, m.status, m.rate, m.rounding_step, m.rounding_ending, m.follows_sales
-        FROM (\n",
-        find!("WHERE v.sku {in texts $1}"),
-        ") AS found LEFT JOIN stanchion_catalog.markets AS m ON m.key = $3"
-    ),
-);
 pub(crate) static PAGE: Statement = statement(
     "variant_get",
     find!(
@@ -96,16 +86,12 @@ fn by_sku(
     locale: Option<&Fallbacks>,
     with_images: bool,
 ) -> Query {
-    let statement = if market.is_some() {
-        &WITH_MARKET
-    } else {
-        &BY_SKU
-    };
     // With a parameter, PostgreSQL would plan each execution again, to leave the image out.
     let mut flags = Vec::new();
     flags.extend(with_images.then_some("image"));
     flags.extend(locale.is_some().then_some("locale"));
-    statement
+    flags.extend(market.is_some().then_some("market"));
+    BY_SKU
         .query_with(&flags)
         .bind(texts(skus))
         .bind(locale.map(|locale| json(&locale.tags().collect::<Vec<_>>())))

@@ -7,6 +7,8 @@ SELECT {variant}, p.slug AS product_slug, p.status AS product_status, p.version 
         FROM json_each(CASE WHEN json_valid(p.translations) THEN $2 END) AS tag --? locale !postgres
         WHERE p.translations -> tag.value ->> 'name' IS NOT NULL ORDER BY tag.key LIMIT 1), p.name) AS product_name, --? locale
     clock_timestamp() AS read_at, --? postgres
+    m.key AS market_key, m.currency AS market_currency, m.version AS market_version, m.updated_at AS market_updated_at, --? market
+    m.status, m.rate, m.rounding_step, m.rounding_ending, m.follows_sales, --? market
     CASE WHEN v.image_ids IS NOT NULL THEN (
         SELECT json_agg(i.id)::text --? postgres
         SELECT json_group_array(lower(hex(i.id))) --? !postgres
@@ -19,3 +21,4 @@ CROSS JOIN LATERAL ( --? postgres
     SELECT slug, name, status, translations, version, updated_at FROM stanchion_catalog.products WHERE id = v.product_id OFFSET 0 --? postgres
 ) AS p --? postgres
 CROSS JOIN stanchion_catalog.products AS p ON p.id = v.product_id --? !postgres
+LEFT JOIN stanchion_catalog.markets AS m ON m.key = $3 --? market
