@@ -31,7 +31,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use stanchion_kernel::{Author, Timestamp, Uuid};
 use stanchion_store::query::Row;
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::{Dialect, Statement, StoreError};
 use utoipa::ToSchema;
 
 pub use self::batch::Batch;
@@ -62,7 +62,40 @@ pub(crate) static EDIT_BY_KEY: Statement = statement(
     WHERE action_key = $1 AND author_id = $2 AND created_at > now() - $3
     ORDER BY created_at DESC LIMIT 1",
 );
-pub(crate) static PRUNE: Statement = statement("history_prune", include_str!("history/prune.sql"));
+
+/// The statement that cleans up each table, and how long its rows are kept.
+pub(crate) static PRUNE: [(Statement, Duration); 5] = [
+    (prune(|_| table("actions", "id", "id")), RETENTION),
+    (
+        prune(|_| table("runs", "action_id", "action_id")),
+        CHANGE_RETENTION,
+    ),
+    (
+        prune(|_| table("run_items", "ctid", "action_id")),
+        CHANGE_RETENTION,
+    ),
+    (
+        prune(|_| table("changes", "ctid", "action_id")),
+        CHANGE_RETENTION,
+    ),
+    (
+        prune(|_| table("stock_changes", "ctid", "action_id")),
+        CHANGE_RETENTION,
+    ),
+];
+
+const fn prune(table: fn(Dialect) -> Vec<(&'static str, String)>) -> Statement {
+    Statement::new("history_prune", include_str!("history/prune.sql")).with_placeholders(table)
+}
+
+/// Returns the placeholders of `prune.sql` for one table.
+fn table(name: &str, key: &str, action: &str) -> Vec<(&'static str, String)> {
+    vec![
+        ("{table}", format!("stanchion_catalog.{name}")),
+        ("{key}", key.to_owned()),
+        ("{action}", action.to_owned()),
+    ]
+}
 
 /// One thing that an author does, with any number of changes.
 #[derive(Clone, Debug)]
@@ -144,16 +177,10 @@ impl Catalog {
     pub async fn prune_history(&self, limit: u32) -> Result<usize, CatalogError> {
         let now = self.database_time().await?;
         let mut rows = 0;
-        for (table, retention) in [
-            ("actions", RETENTION),
-            ("runs", CHANGE_RETENTION),
-            ("run_items", CHANGE_RETENTION),
-            ("changes", CHANGE_RETENTION),
-            ("stock_changes", CHANGE_RETENTION),
-        ] {
-            let prune = PRUNE
-                .query_with(&[table])
-                .bind(first_id_at(now.saturating_sub(retention)))
+        for (prune, retention) in &PRUNE {
+            let prune = prune
+                .query()
+                .bind(first_id_at(now.saturating_sub(*retention)))
                 .bind(i64::from(limit));
             rows += self.clean_up(prune).await?;
         }
