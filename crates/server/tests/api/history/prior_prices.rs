@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use stanchion_store::query::Query;
 use stanchion_testkit::{Fetch as _, Pending as _, eventually, on_both_databases};
 
+use crate::markets::put_market;
 use crate::shop::Shop;
 use crate::world::{SOON, each, header};
 
@@ -14,6 +15,8 @@ on_both_databases! {
     a_sale_shows_the_lowest_prior_price_if_it_is_known
     pages_lists_and_searches_follow_the_start_and_the_end_of_a_sale
     a_young_or_once_hidden_variant_has_a_partial_prior_price
+    a_long_pause_restarts_a_sale_in_the_shop_as_in_a_market
+    the_shop_reads_more_previous_prices_than_a_market_keeps
 }
 
 const PAGE: &str = "/v1/products/a";
@@ -133,11 +136,66 @@ async fn a_young_or_once_hidden_variant_has_a_partial_prior_price(shop: Shop) {
     assert_shown(&shop, &Value::Null).await;
 }
 
+async fn a_long_pause_restarts_a_sale_in_the_shop_as_in_a_market(shop: Shop) {
+    shop.create("a", json!({"regular_price": 100})).await;
+    put_market_at_par(&shop).await;
+    for (days_before, patch) in [
+        (80, json!({"sale": {"price": 80}})),
+        (5, json!({"status": "draft"})),
+        (10, json!({"status": "active"})),
+    ] {
+        pass_days(&shop, days_before).await;
+        shop.patch(PAGE, patch).await;
+    }
+
+    let path = "/v1/availability?details=true&sku=a";
+    let in_shop = shop.get(path).await;
+    let in_market = shop.get(&format!("{path}&market=at")).await;
+    let partial = &in_shop["items"][0]["partial_prior_price"];
+    assert_eq!(partial["amount"], 80);
+    assert_eq!(*partial, in_market["items"][0]["partial_prior_price"]);
+}
+
+async fn the_shop_reads_more_previous_prices_than_a_market_keeps(shop: Shop) {
+    // Gives the variant the prices 10.01, 10.02, ... 21.00, each for one interval.
+    const OLD_PRICES: &str = "WITH RECURSIVE edits (n, replaced_at) AS (
+            SELECT 1, created_at + $1 FROM stanchion_catalog.variants
+            UNION ALL SELECT n + 1, replaced_at + $1 FROM edits WHERE n < 1100)
+        INSERT INTO stanchion_catalog.former_prices (variant_id, replaced_at, regular_price)
+        SELECT id, replaced_at, 1000 + n FROM stanchion_catalog.variants, edits";
+    shop.create("a", json!({})).await;
+    Query::new("old_prices", OLD_PRICES)
+        .bind_duration(Duration::from_mins(1))
+        .execute(&shop.world.store)
+        .await
+        .unwrap();
+    let backdate = "UPDATE stanchion_catalog.variants SET created_at = created_at - $1";
+    Query::new("backdate", backdate)
+        .bind_duration(DAY * 40)
+        .execute(&shop.world.store)
+        .await
+        .unwrap();
+    pass_days(&shop, 2).await;
+    shop.patch(PAGE, json!({"sale": {"price": 500}})).await;
+    let lowest = json!({"amount": 1001, "decimal": "10.01"});
+    assert_shown(&shop, &lowest).await;
+
+    put_market_at_par(&shop).await;
+    shop.patch(PAGE, json!({"name": "Renamed"})).await;
+    assert_shown(&shop, &lowest).await;
+}
+
+async fn put_market_at_par(shop: &Shop) {
+    let fields = json!({"currency": "EUR", "status": "public", "rate": "1", "follows_sales": true});
+    put_market(shop, "at", fields).await;
+}
+
 /// Moves the recorded times into the past.
 async fn pass_days(shop: &Shop, days: u32) {
     for statement in [
         "UPDATE stanchion_catalog.variants SET created_at = created_at - $1, updated_at = updated_at - $1",
         "UPDATE stanchion_catalog.former_prices SET replaced_at = replaced_at - $1",
+        "UPDATE stanchion_catalog.markets SET updated_at = updated_at - $1",
         "UPDATE stanchion_catalog.publications SET published_at = published_at - $1, hidden_at = hidden_at - $1,
             former_published_at = former_published_at - $1, former_hidden_at = former_hidden_at - $1",
     ] {
