@@ -44,6 +44,24 @@ pub struct PreviousMarket {
 }
 
 impl Market {
+    /// Returns the shop itself as a market: always public, with the rate 1. No variant has an entry
+    /// for it, because its key is empty.
+    pub(crate) fn at_par(shop_currency: &str) -> Self {
+        Self {
+            key: String::new(),
+            fields: MarketFields {
+                currency: shop_currency.to_owned(),
+                status: MarketStatus::Public,
+                rate: Some(Rate::PAR),
+                rounding: None,
+                follows_sales: Some(true),
+            },
+            version: 1,
+            updated_at: Timestamp::default(),
+            previous: Vec::new(),
+        }
+    }
+
     /// Returns the fields that applied just before a time, and since when; `None` if no version that old is known.
     pub(crate) fn fields_before(&self, time: Timestamp) -> Option<(Timestamp, &MarketFields)> {
         if self.updated_at < time {

@@ -176,7 +176,7 @@ impl Period {
         })
     }
 
-    pub(super) fn amount_at(&self, time: Timestamp) -> i64 {
+    fn amount_at(&self, time: Timestamp) -> i64 {
         amount_at(self.regular_price, self.sale, time)
     }
 }

@@ -3,10 +3,12 @@
 //! It is derived on each read from the previous prices and the times of publication. Triggers write both, so the result is right even if an
 //! older release has made the change.
 //!
+//! This file reads those rows, and [`PriceTimeline::prior_price`] computes the result. It treats the
+//! shop as a market that has always been public and has the rate 1.
+//!
 //! The 30 days end when the sale begins, and not now. So the result changes only together with the product's version, and caches and the
 //! search index can keep it like any other field. That does not hold in a market, for which they keep a [`PriceTimeline`].
 
-use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::ops::Range;
 use std::time::Duration;
@@ -18,7 +20,7 @@ use stanchion_store::query::Row;
 use stanchion_store::{Statement, StoreError};
 use utoipa::ToSchema;
 
-use super::history::{Period, TICK};
+use super::history::Period;
 use super::timeline::read::PublicVariant;
 use crate::sql::{json, statement};
 use crate::{Catalog, LAST_TIME, Market, Money, PriceTimeline, Product, Variant};
@@ -31,15 +33,14 @@ const MAX_PIPELINE_PERIODS: u16 = MAX_PERIODS / 10;
 
 pub(crate) static PERIODS: Statement = statement("variant_prior_prices", include_str!("prior.sql"));
 
-/// The prior prices of variants that are on sale. Each variant has at most one of the two kinds.
+/// The prior prices of variants that are on sale.
 #[derive(Debug, Default)]
 pub struct PriorPrices {
-    complete: HashMap<Uuid, Money>,
-    partial: HashMap<Uuid, PartialPriorPrice>,
+    in_shop: HashMap<Uuid, PriorPrice>,
     timelines: HashMap<Uuid, PriceTimeline>,
 }
 
-/// A variant's prior price in a market.
+/// A variant's prior price in the shop or in a market.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PriorPrice {
     /// Shoppers have been able to buy it since 30 days before its sale.
@@ -80,12 +81,6 @@ struct Publication {
     current: Range<Timestamp>,
 }
 
-/// The lowest amount of a time.
-struct Lowest {
-    amount: i64,
-    since: Timestamp,
-}
-
 impl PriorPrice {
     /// Returns the price if it covers all 30 days.
     pub fn complete(&self) -> Option<Money> {
@@ -107,12 +102,7 @@ impl PriorPrice {
 impl PriorPrices {
     /// Returns the lowest price of the 30 days before a variant's sale, if the variant has been public since the start of those days.
     pub fn complete(&self, variant: Uuid) -> Option<Money> {
-        self.complete.get(&variant).cloned()
-    }
-
-    /// Returns the substitute for a variant that has no [complete](PriorPrices::complete) prior price.
-    pub fn partial(&self, variant: Uuid) -> Option<PartialPriorPrice> {
-        self.partial.get(&variant).cloned()
+        self.in_shop.get(&variant)?.complete()
     }
 
     /// Returns the timeline of a variant that may be on sale in a market, even in one that does not exist yet.
@@ -120,44 +110,13 @@ impl PriorPrices {
         self.timelines.get(&variant)
     }
 
-    /// Returns a variant's [prior price in a market](PriceTimeline::prior_price).
-    pub fn in_market(
-        &self,
-        variant: Uuid,
-        market: &Market,
-        shop_currency: &str,
-    ) -> Option<PriorPrice> {
-        self.timeline(variant)?.prior_price(market, shop_currency)
-    }
-
-    fn add(&mut self, variant: &Variant, rows: &[Found]) {
-        let Some(first) = rows.first() else {
-            return;
-        };
-        if first.version != variant.edited.version {
-            return;
-        }
-        let public_times = first.public_times();
-        let public_since = first.public_since();
-        let mut periods: Vec<Period> = rows.iter().filter_map(|row| row.period).collect();
-        periods.push(Period {
-            regular_price: variant.fields.regular_price,
-            sale: variant.fields.sale,
-            until: LAST_TIME,
-        });
-        periods.sort_by_key(|period| Reverse(period.until));
-        let Some(window) = window_before_sale(&periods) else {
-            return;
-        };
-        let Some(Lowest { amount, since }) = lowest_in(&periods, &window, &public_times) else {
-            return;
-        };
-        let price = Money::new(amount, &variant.price.currency);
-        if public_since <= window.start {
-            self.complete.insert(variant.id, price);
-        } else {
-            let partial = PartialPriorPrice { price, since };
-            self.partial.insert(variant.id, partial);
+    /// Returns a variant's prior price in a market, or else in the shop.
+    pub fn get(&self, variant: &Variant, market: Option<&Market>) -> Option<PriorPrice> {
+        match market {
+            Some(market) => self
+                .timeline(variant.id)?
+                .prior_price(market, &variant.price.currency),
+            None => self.in_shop.get(&variant.id).cloned(),
         }
     }
 }
@@ -188,8 +147,7 @@ impl Catalog {
         let mut prices = PriorPrices::default();
         for product in products {
             let own = self.prior_prices(product.variants.iter().collect()).await?;
-            prices.complete.extend(own.complete);
-            prices.partial.extend(own.partial);
+            prices.in_shop.extend(own.in_shop);
             prices.timelines.extend(own.timelines);
         }
         Ok(prices)
@@ -220,8 +178,8 @@ impl Catalog {
         }
         let timelines = self.timelines(previous.public_variants(&variants)).await?;
         Ok(timelines.map(|timelines| PriorPrices {
+            in_shop: previous.in_shop(&variants),
             timelines,
-            ..previous.in_shop(&variants)
         }))
     }
 }
@@ -278,8 +236,8 @@ impl PreviousPrices {
             .map(|public| (public.variant.id, public.current_timeline()))
             .collect();
         Some(PriorPrices {
+            in_shop: self.in_shop(&on_sale),
             timelines,
-            ..self.in_shop(&on_sale)
         })
     }
 
@@ -299,16 +257,16 @@ impl PreviousPrices {
     }
 
     /// Derives the prior prices in the shop's currency.
-    fn in_shop(&self, variants: &[&Variant]) -> PriorPrices {
-        let mut prices = PriorPrices::default();
-        for variant in variants {
-            if variant.current_sale().is_some()
-                && let Some(rows) = self.0.get(&variant.id)
-            {
-                prices.add(variant, rows);
-            }
-        }
-        prices
+    fn in_shop(&self, variants: &[&Variant]) -> HashMap<Uuid, PriorPrice> {
+        self.public_variants(variants)
+            .into_iter()
+            .filter(|public| public.variant.current_sale().is_some())
+            .filter_map(|public| {
+                let id = public.variant.id;
+                let periods = self.0.get(&id)?.iter().filter_map(|row| row.period);
+                Some((id, public.prior_price_in_shop(periods)?))
+            })
+            .collect()
     }
 }
 
@@ -331,12 +289,6 @@ impl Found {
             shop_has_markets: row.get("shop_has_markets")?,
             period: has_period.then(|| Period::read(row)).transpose()?,
         })
-    }
-
-    /// Returns the time since which the variant has been public without a pause.
-    fn public_since(&self) -> Timestamp {
-        let published_at = self.own.current.start.max(self.product.current.start);
-        self.created_at.max(published_at)
     }
 
     /// Lists the known times at which the variant was enabled and its product active, newest first.
@@ -364,68 +316,6 @@ fn has_own_sale(variant: &Variant) -> bool {
 
 pub(super) fn overlap(first: &Range<Timestamp>, second: &Range<Timestamp>) -> Range<Timestamp> {
     first.start.max(second.start)..first.end.min(second.end)
-}
-
-/// Returns the start of one of several consecutive periods, which are given newest first.
-fn start_of(periods: &[Period], at: usize) -> Timestamp {
-    let previous = periods.get(at + 1);
-    previous.map(|previous| previous.until).unwrap_or_default()
-}
-
-/// Returns the 30 days before the sale of the first period began. That sale is in effect.
-fn window_before_sale(periods: &[Period]) -> Option<Range<Timestamp>> {
-    let mut sale = periods.first()?.sale?;
-    let mut began = start_of(periods, 0).max(sale.starts_at.unwrap_or_default());
-    // An edit of the regular price or of the end date starts a new period, but the sale goes on.
-    for (at, period) in periods.iter().enumerate().skip(1) {
-        match period.sale {
-            Some(earlier)
-                if began == period.until
-                    && earlier.price == sale.price
-                    && earlier.is_in_effect(period.regular_price, began.saturating_sub(TICK)) =>
-            {
-                sale = earlier;
-            }
-            _ => break,
-        }
-        began = start_of(periods, at).max(sale.starts_at.unwrap_or_default());
-    }
-    Some(began.saturating_sub(WINDOW)..began)
-}
-
-/// Finds the lowest amount that shoppers could pay within a window; `None` if the variant was never public in it.
-fn lowest_in(
-    periods: &[Period],
-    window: &Range<Timestamp>,
-    public_times: &[Range<Timestamp>],
-) -> Option<Lowest> {
-    let offered: Vec<_> = public_times
-        .iter()
-        .map(|public| overlap(public, window))
-        .filter(|offered| !offered.is_empty())
-        .collect();
-    let mut amounts = Vec::new();
-    for (at, period) in periods.iter().enumerate() {
-        for offered in &offered {
-            let valid = overlap(offered, &(start_of(periods, at)..period.until));
-            // Within a period, the price falls only when its sale starts.
-            let times = [
-                Some(valid.start),
-                period.sale.and_then(|sale| sale.starts_at),
-            ];
-            amounts.extend(
-                times
-                    .into_iter()
-                    .flatten()
-                    .filter(|time| valid.contains(time))
-                    .map(|time| period.amount_at(time)),
-            );
-        }
-    }
-    Some(Lowest {
-        amount: amounts.into_iter().min()?,
-        since: offered.iter().map(|offered| offered.start).min()?,
-    })
 }
 
 #[cfg(test)]

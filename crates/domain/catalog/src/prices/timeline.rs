@@ -25,7 +25,7 @@ use crate::{
 
 /// A shorter pause interrupts neither a sale nor the 30 days before it.
 const LONG_PAUSE: Duration = Duration::from_hours(7 * 24);
-/// Number of steps that a timeline keeps for the shop and for each market. It is enough for a new price every hour.
+/// Number of steps that a stored timeline keeps for the shop and for each market. It is enough for a new price every hour.
 const MAX_STEPS: usize = 1_000;
 
 /// The past of a variant's stored prices, as far as its prior price in any market can depend on it. It has no scheduled sale, but it has

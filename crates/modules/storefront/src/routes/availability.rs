@@ -8,8 +8,8 @@ use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
     Audience, Catalog, CatalogError, Fallbacks, FoundVariant, Image, LabelGroup, LanguageTag,
-    Market, Markets, Money, OptionValues, PartialPriorPrice, Price, PricedVariants, PriorPrices,
-    ProductLink, Variant, ViewContext, normalize_sku,
+    Market, Markets, Money, OptionValues, PartialPriorPrice, Price, PricedVariants, PriorPrice,
+    ProductLink, ViewContext, normalize_sku,
 };
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_shop::access::{can_read, find_market};
@@ -211,8 +211,7 @@ pub(crate) async fn get_availability(
                 _ => None,
             };
             let shown = found.shown_to(audience);
-            let (lowest_prior_price, partial_prior_price) =
-                prior_prices(&prior, &found.variant, market.as_deref());
+            let prior_price = prior.get(&found.variant, market.as_deref());
             let options = found
                 .variant
                 .fields
@@ -233,8 +232,8 @@ pub(crate) async fn get_availability(
                 sku: found.variant.fields.sku,
                 variant_id: found.variant.id,
                 options: found.variant.fields.options,
-                lowest_prior_price,
-                partial_prior_price,
+                lowest_prior_price: prior_price.as_ref().and_then(PriorPrice::complete),
+                partial_prior_price: prior_price.as_ref().and_then(PriorPrice::partial),
             }
         });
     let list = OfferList {
@@ -272,20 +271,6 @@ async fn readable_market(
         market = Arc::new(catalog.with_previous_values(&market).await?);
     }
     Ok(Some(market))
-}
-
-/// Returns a variant's complete and partial prior price, of which it has at most one.
-fn prior_prices(
-    prior: &PriorPrices,
-    variant: &Variant,
-    market: Option<&Market>,
-) -> (Option<Money>, Option<PartialPriorPrice>) {
-    match market {
-        Some(market) => prior
-            .in_market(variant.id, market, &variant.price.currency)
-            .map_or((None, None), |price| (price.complete(), price.partial())),
-        None => (prior.complete(variant.id), prior.partial(variant.id)),
-    }
 }
 
 /// Finds the requested location. A private one gets the same error as an unknown one, so that shoppers cannot discover it.

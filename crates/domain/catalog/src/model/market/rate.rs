@@ -21,6 +21,9 @@ const RULE: &str =
 pub struct Rate(u64);
 
 impl Rate {
+    /// The rate 1.
+    pub(super) const PAR: Self = Self(ONE);
+
     /// Whether this rate is more than `percent` above or below an earlier one.
     pub fn differs_from(self, earlier: Self, percent: u8) -> bool {
         u128::from(self.0.abs_diff(earlier.0)) * 100 > u128::from(earlier.0) * u128::from(percent)

@@ -14,9 +14,9 @@ fn day(number: i64) -> Timestamp {
 /// A regular price, a sale's price, start and end, and the end of the period.
 type Prices = (i64, Option<[i64; 3]>, i64);
 
-/// Returns the prior prices of a variant that was created on day 0. Each publication has the start and the end of its previous time, and
+/// Returns the prior price of a variant that was created on day 0. Each publication has the start and the end of its previous time, and
 /// the start of its current one.
-fn prior_prices(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> PriorPrices {
+fn prior_price(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> Option<PriorPrice> {
     let mut periods = periods.iter().map(|&(regular_price, sale, until)| Period {
         regular_price,
         sale: sale.map(|[price, start, end]| Sale {
@@ -40,7 +40,7 @@ fn prior_prices(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> PriorPr
         fields,
         edited: Revision {
             version: 1,
-            updated_at: day(0),
+            updated_at: day(998),
         },
     };
     let publication = |[published, hidden, republished]: [i64; 3]| Publication {
@@ -56,20 +56,19 @@ fn prior_prices(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> PriorPr
         shop_has_markets: false,
         period,
     });
-    let mut prices = PriorPrices::default();
-    prices.add(&variant, &rows.collect::<Vec<_>>());
-    prices
+    PreviousPrices::new(rows.collect())
+        .in_shop(&[&variant])
+        .remove(&variant.id)
 }
 
 fn lowest(periods: &[Prices]) -> Option<i64> {
-    let prices = prior_prices(periods, ALWAYS, ALWAYS);
-    Some(prices.complete(Uuid::nil())?.amount)
+    Some(prior_price(periods, ALWAYS, ALWAYS)?.complete()?.amount)
 }
 
 fn partial(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> Option<(i64, Timestamp)> {
-    let prices = prior_prices(periods, own, product);
-    assert_eq!(prices.complete(Uuid::nil()), None);
-    let partial = prices.partial(Uuid::nil())?;
+    let price = prior_price(periods, own, product)?;
+    assert_eq!(price.complete(), None);
+    let partial = price.partial()?;
     Some((partial.price.amount, partial.since))
 }
 

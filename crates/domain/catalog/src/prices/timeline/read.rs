@@ -1,5 +1,6 @@
 //! Builds timelines from the rows that the triggers have kept.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
 use std::ops::Range;
 use std::time::Duration;
@@ -9,11 +10,11 @@ use stanchion_store::query::Row;
 use stanchion_store::{Statement, StoreError};
 
 use super::{PriceTimeline, Steps};
-use crate::prices::history::TICK;
+use crate::prices::history::{Period, TICK};
 use crate::prices::prior::MAX_PERIODS;
 use crate::row::read_sale;
 use crate::sql::{json, statement};
-use crate::{Catalog, MarketEntry, Sale, Variant};
+use crate::{Catalog, Market, MarketEntry, PriorPrice, Sale, Variant};
 
 /// How far before a variant's last edit the first read starts. That is enough unless the sale was already weeks old at that edit.
 const FIRST_LOOKBACK: Duration = Duration::from_hours(60 * 24);
@@ -108,6 +109,27 @@ impl PublicVariant<'_> {
     pub(crate) fn current_timeline(self) -> PriceTimeline {
         let start = self.variant.edited.updated_at;
         build(self.variant, self.public, start, &[])
+    }
+
+    /// Computes the prior price in the base currency. `periods` must cover the current sale and the 30
+    /// days before it. The oldest one seems to begin with the variant, which is harmless because
+    /// earlier prices do not count. This timeline is not stored, so it needs no limit on its steps.
+    pub(in crate::prices) fn prior_price_in_shop(
+        self,
+        periods: impl Iterator<Item = Period>,
+    ) -> Option<PriorPrice> {
+        let mut rows: Vec<Replaced> = periods
+            .map(|period| Replaced {
+                variant_id: self.variant.id,
+                until: period.until,
+                market: None,
+                prices: Some(shop_prices(period.regular_price, period.sale)),
+            })
+            .collect();
+        rows.sort_by_key(|row| Reverse(row.until));
+        let currency = &self.variant.price.currency;
+        build(self.variant, self.public, self.created_at, &rows)
+            .prior_price(&Market::at_par(currency), currency)
     }
 
     fn start(&self, lookback: Duration) -> Timestamp {
