@@ -26,9 +26,7 @@ use crate::model::limits::MAX_VARIANTS;
 use crate::model::{
     FieldError, Product, ProductFields, TextOwner, Variant, VariantFields, normalize_sku, reject,
 };
-use crate::{
-    Audience, CatalogError, Markets, Precondition, ProductInput, VariantInput, ViewContext,
-};
+use crate::{Audience, CatalogError, Markets, Precondition, ProductInput, VariantInput};
 
 /// The fields of a variant that can stand at the top level. The others would be ambiguous or pointless there.
 pub const FLAT_FIELDS: [&str; 12] = [
@@ -270,10 +268,9 @@ impl ProductEdit {
         if current.is_none() || !self.fields.is_empty() || self.kind == EditKind::CompleteLine {
             input.fields = self.product_fields(locales, current, precondition, &mut errors);
         }
-        let public = Audience::Public(ViewContext::default());
         // A public page lacks the values of disabled variants, which must keep their places.
         if let Some(product) = current.filter(|_| self.fields.contains_key("options"))
-            && input.fields.options == product.shown_to(public).summary().options
+            && input.fields.options == product.shown_to(Audience::Public).summary().options
         {
             input.fields.options.clone_from(&product.fields.options);
         }

@@ -22,7 +22,7 @@ pub struct ExportOptions {
     /// Whether the lines are products as the API returns them, with their ids, versions and images.
     pub complete: bool,
     /// The reader. The public gets neither private fields nor anything that is not for sale.
-    pub audience: Audience<'static>,
+    pub audience: Audience,
 }
 
 /// The fields of a product that an import can write.
@@ -145,7 +145,7 @@ fn has_market_entries(product: &Product) -> bool {
 
 /// Returns a view with translations and market entries. The entries state their currencies, so that another shop cannot
 /// take dollars for francs.
-fn exported_view(product: &Product, audience: Audience<'_>, markets: &Markets) -> ProductView {
+fn exported_view(product: &Product, audience: Audience, markets: &Markets) -> ProductView {
     let shown = product.shown_to(audience);
     let mut view = shown.view();
     view.details.translations = shown.translations();
@@ -172,11 +172,11 @@ fn exported_view(product: &Product, audience: Audience<'_>, markets: &Markets) -
 /// Unless `ids` is empty, it reads only those products, and skips the ids that none has.
 pub fn export_pages(
     catalog: &Catalog,
-    audience: Audience<'static>,
+    audience: Audience,
     ids: &[Uuid],
 ) -> impl Stream<Item = Result<Vec<Product>, CatalogError>> + Send + use<> {
     let statuses: &[Status] = match audience {
-        Audience::Public(_) => &[Status::Active],
+        Audience::Public => &[Status::Active],
         Audience::Editor => &[],
     };
     let catalog = catalog.clone();

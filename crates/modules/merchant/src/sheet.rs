@@ -20,7 +20,7 @@ use crate::products::import::to_catalog;
 /// It reads the catalog twice, because the header names the attributes. The first chunk comes as soon as the database has responded.
 pub fn export_sheet(
     catalog: &Catalog,
-    audience: Audience<'static>,
+    audience: Audience,
     ids: &[Uuid],
     stock: Option<(Stock, Locations)>,
 ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + use<> {

@@ -40,9 +40,9 @@ impl Reader {
         matches!(self, Self::Details | Self::EditorWithStock)
     }
 
-    fn audience(self) -> Audience<'static> {
+    fn audience(self) -> Audience {
         match self {
-            Self::Shopper => Audience::Public(ViewContext::default()),
+            Self::Shopper => Audience::Public,
             Self::Editor | Self::Details | Self::EditorWithStock => Audience::Editor,
         }
     }

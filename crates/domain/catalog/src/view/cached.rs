@@ -1,7 +1,8 @@
-//! A market's or a locale's view of a product that is only at hand as the shop's public view.
+//! A market's or a locale's view of a product, derived from the product's public part.
 //!
-//! The cache holds that view, and not the stored product with its private fields. A market can only change prices and remove variants, and
-//! a locale only replaces texts. So the view, a few more numbers and the translations are enough for all of them.
+//! That part consists of the shop's public view and the [`ViewInputs`], and is all that a cache holds.
+//! A market can only change prices and remove variants, and a locale only replaces texts. So neither
+//! needs the stored product, and neither can reveal one of its private fields.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
 
 use super::shown::{Offer, hidden_images};
-use super::{Audience, ProductDetails, VariantView, ViewContext};
+use super::{ProductDetails, VariantView};
 use crate::model::arrange_options;
 use crate::{
     Breadcrumb, CategoryLink, Fallbacks, Market, MarketEntries, PriceTimeline, PriorPrices,
@@ -140,8 +141,7 @@ impl ViewInputs {
             .entries
             .get(&variant.id)
             .and_then(|entries| entries.get(&market.key));
-        let audience = Audience::Public(ViewContext::new(Some(market)));
-        let offer = audience.offer(shop, own.copied().unwrap_or_default());
+        let offer = shop.in_market(market, own.copied().unwrap_or_default());
         variant.lowest_prior_price = offer
             .sale
             .and(self.timelines.get(&variant.id))

@@ -41,7 +41,7 @@ pub struct ItemRecords {
 impl ItemRecords {
     /// Encodes a product.
     pub fn new(product: &Product, prior: &PriorPrices) -> serde_json::Result<Self> {
-        let shown = product.shown_to(Audience::Public(ViewContext::default()));
+        let shown = product.shown_to(Audience::Public);
         let ready = shown.ready_images();
         let variants = shown
             .all_variants
@@ -382,8 +382,10 @@ impl<'a> IndexedItem<'a> {
         records.end()?;
 
         let market = context.market_key();
-        let entry = variant.entry(context).unwrap_or_default();
-        let offer = Audience::Public(context).offer(variant.offer.to_offer(currency), entry);
+        let mut offer = variant.offer.to_offer(currency);
+        if let Some(market) = context.market {
+            offer = offer.in_market(market, variant.entry(context).unwrap_or_default());
+        }
         if market.is_some() && !offer.enabled {
             return Err(serde_json::Error::custom("the variant is not for sale"));
         }

@@ -1,7 +1,9 @@
 //! What a reader gets to see of a stored product.
 //!
-//! A page, a list and a cart must agree on what is for sale and at which price. So every view starts from [`Product::shown_to`], which
-//! asks [`Audience::offer`] about each variant. Carts and searches do not load whole products, so they ask it about a single variant.
+//! A page, a list and a cart must agree on what is for sale and at which price. So every view starts
+//! from [`Product::shown_to`], which gives an editor everything and a shopper the product's public
+//! part. Markets and locales are applied to that public part, see [`ViewInputs`](super::ViewInputs).
+//! Carts and searches do not load whole products, so they call [`Offer::in_market`] for a single variant.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -13,7 +15,7 @@ use super::{
 };
 use crate::model::{
     Fallbacks, FoundVariant, Image, ImageState, Market, MarketEntry, Price, PriceRange, Product,
-    ProductLink, Sale, ShopPrice, Texts, Variant, arrange_options,
+    ProductLink, Sale, ShopPrice, Variant, arrange_options,
 };
 
 /// Number of images in an item of a list: one to show, and one for when the pointer is over it.
@@ -57,9 +59,9 @@ impl<'a> ViewContext<'a> {
 
 /// The reader of a view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Audience<'a> {
+pub enum Audience {
     /// Gets neither private fields nor disabled variants. The caller must check [`Product::is_public`] itself.
-    Public(ViewContext<'a>),
+    Public,
     /// Gets everything as it is stored. This needs the scope `catalog:write`, and must never be cached.
     Editor,
 }
@@ -71,7 +73,7 @@ pub enum Audience<'a> {
 ///
 /// ```
 /// # use stanchion_catalog::{Audience, Catalog, Product};
-/// fn save(catalog: &Catalog, product: &Product, audience: Audience<'_>) {
+/// fn save(catalog: &Catalog, product: &Product, audience: Audience) {
 ///     let shown = product.shown_to(audience);
 ///     let write = catalog.prepare(Some(product), product.to_input());
 /// }
@@ -81,7 +83,7 @@ pub enum Audience<'a> {
 ///
 /// ```compile_fail,E0599
 /// # use stanchion_catalog::{Audience, Catalog, Product};
-/// fn save(catalog: &Catalog, product: &Product, audience: Audience<'_>) {
+/// fn save(catalog: &Catalog, product: &Product, audience: Audience) {
 ///     let shown = product.shown_to(audience);
 ///     let write = catalog.prepare(Some(product), shown.to_input());
 /// }
@@ -89,7 +91,7 @@ pub enum Audience<'a> {
 #[derive(Debug)]
 pub struct ShownProduct<'a> {
     product: &'a Product,
-    audience: Audience<'a>,
+    audience: Audience,
     /// Includes the variants that the audience does not get.
     pub(super) all_variants: Vec<ShownVariant<'a>>,
 }
@@ -98,7 +100,7 @@ pub struct ShownProduct<'a> {
 #[derive(Debug)]
 pub struct ShownVariant<'a> {
     variant: &'a Variant,
-    audience: Audience<'a>,
+    audience: Audience,
     offer: Offer<'a>,
 }
 
@@ -125,53 +127,37 @@ pub(super) struct Offer<'a> {
     pub(super) currency: &'a str,
 }
 
-impl Offer<'_> {
+impl<'a> Offer<'a> {
     pub(super) fn price(&self) -> Price {
         Price::new(self.amount, self.regular_price, self.currency.to_owned())
     }
-}
 
-impl<'a> Audience<'a> {
-    /// Turns the shop's own offer into the one that this audience gets. `own` is the variant's entry for the audience's market.
+    /// Turns the shop's public offer into a market's. `own` is the variant's entry for that market.
     ///
     /// A variant that is not for sale in the market counts as disabled. Its amounts are still the shop's, so do not show them.
-    pub(super) fn offer(self, stored: Offer<'a>, own: MarketEntry) -> Offer<'a> {
-        let Self::Public(context) = self else {
-            return stored;
-        };
-        // A sale is private unless it is in effect.
-        let sale = stored.sale.filter(|_| stored.amount < stored.regular_price);
-        let public = Offer { sale, ..stored };
-        let Some(market) = context.market else {
-            return public;
-        };
+    pub(super) fn in_market(self, market: &'a Market, own: MarketEntry) -> Self {
         let shop = ShopPrice {
-            regular_price: stored.regular_price,
-            sale,
-            currency: stored.currency,
+            regular_price: self.regular_price,
+            sale: self.sale,
+            currency: self.currency,
         };
         match market.fields.price(shop, own) {
-            Some(price) => Offer {
-                enabled: stored.enabled,
+            Some(price) => Self {
+                enabled: self.enabled,
                 regular_price: price.regular_price,
                 sale: price.sale,
                 amount: price.amount(),
                 currency: &market.fields.currency,
             },
-            None => Offer {
+            None => Self {
                 enabled: false,
-                ..public
+                ..self
             },
         }
     }
+}
 
-    fn context(self) -> ViewContext<'a> {
-        match self {
-            Self::Public(context) => context,
-            Self::Editor => ViewContext::default(),
-        }
-    }
-
+impl Audience {
     /// Returns a private value if this audience may see it, and it is not empty.
     fn private<T: Clone + Default + PartialEq>(self, value: &T) -> Option<T> {
         (self == Self::Editor && *value != T::default()).then(|| value.clone())
@@ -180,7 +166,7 @@ impl<'a> Audience<'a> {
 
 impl Product {
     /// Returns the product as an audience sees it. This reads neither the database nor the clock.
-    pub fn shown_to<'a>(&'a self, audience: Audience<'a>) -> ShownProduct<'a> {
+    pub fn shown_to(&self, audience: Audience) -> ShownProduct<'_> {
         ShownProduct {
             product: self,
             audience,
@@ -195,29 +181,43 @@ impl Product {
 
 impl Variant {
     /// The part of [`Product::shown_to`] for one variant. The caller must check that the audience may see it at all.
-    pub fn shown_to<'a>(&'a self, audience: Audience<'a>) -> ShownVariant<'a> {
-        let stored = Offer {
-            enabled: self.fields.enabled,
-            regular_price: self.fields.regular_price,
-            sale: self.fields.sale,
-            amount: self.price.amount,
-            currency: &self.price.currency,
+    pub fn shown_to(&self, audience: Audience) -> ShownVariant<'_> {
+        let sale = match audience {
+            Audience::Public => self.current_sale(),
+            Audience::Editor => self.fields.sale,
         };
-        let own = audience
-            .context()
-            .market_key()
-            .map(|key| self.market_entry(key));
         ShownVariant {
             variant: self,
             audience,
-            offer: audience.offer(stored, own.unwrap_or_default()),
+            offer: Offer {
+                enabled: self.fields.enabled,
+                regular_price: self.fields.regular_price,
+                sale,
+                amount: self.price.amount,
+                currency: &self.price.currency,
+            },
         }
+    }
+
+    /// Whether the variant is enabled, and for sale in a market.
+    pub fn is_for_sale_in(&self, market: &Market) -> bool {
+        self.offer_in(market).enabled
+    }
+
+    /// Returns the price that a shopper pays in a market. Check [`Variant::is_for_sale_in`] first.
+    pub fn price_in(&self, market: &Market) -> Price {
+        self.offer_in(market).price()
+    }
+
+    fn offer_in<'a>(&'a self, market: &'a Market) -> Offer<'a> {
+        let shop = self.shown_to(Audience::Public).offer;
+        shop.in_market(market, self.market_entry(&market.key))
     }
 }
 
 impl FoundVariant {
     /// Like [`Variant::shown_to`], with what was read of the product.
-    pub fn shown_to<'a>(&'a self, audience: Audience<'a>) -> StandaloneVariant<'a> {
+    pub fn shown_to(&self, audience: Audience) -> StandaloneVariant<'_> {
         StandaloneVariant {
             variant: self.variant.shown_to(audience),
             product: self.product.clone(),
@@ -254,12 +254,12 @@ impl<'a> ShownProduct<'a> {
     pub fn summary(&self) -> ProductSummary {
         let product = self.product;
         let fields = &product.fields;
-        let mut summary = ProductSummary {
+        ProductSummary {
             id: product.id,
             slug: fields.slug.clone(),
             name: fields.name.clone(),
             status: fields.status,
-            market: self.audience.context().market_key().map(str::to_owned),
+            market: None,
             locale: None,
             labels: None,
             categories: fields.categories.clone(),
@@ -272,24 +272,13 @@ impl<'a> ShownProduct<'a> {
             version: product.revision.version,
             created_at: product.created_at,
             updated_at: product.revision.updated_at,
-        };
-        if let Some(locale) = self.audience.context().locale {
-            let attributes = self
-                .variants()
-                .map(|shown| &shown.variant.fields.attributes);
-            summary.translate(locale, &self.texts(locale), attributes);
         }
-        summary
-    }
-
-    fn texts(&self, locale: &Fallbacks) -> Texts {
-        locale.texts(|tag| Some(&self.product.fields.translations.get(tag)?.texts))
     }
 
     /// Returns everything but the variants.
     pub fn details(&self) -> ProductDetails {
         let fields = &self.product.fields;
-        let mut details = ProductDetails {
+        ProductDetails {
             summary: self.summary(),
             description: fields.description.clone(),
             description_html: fields.description_html.clone(),
@@ -297,11 +286,7 @@ impl<'a> ShownProduct<'a> {
             seo_description: fields.seo_description.clone(),
             images: self.images().cloned().collect(),
             translations: BTreeMap::new(),
-        };
-        if let Some(locale) = self.audience.context().locale {
-            details.translate(self.texts(locale));
         }
-        details
     }
 
     /// Returns the translations if the audience is an editor. Like a variant's markets, they are in a response only on request.
@@ -309,7 +294,7 @@ impl<'a> ShownProduct<'a> {
         let fields = &self.product.fields;
         match self.audience {
             Audience::Editor => TranslationView::of_each(&fields.translations, fields.originals()),
-            Audience::Public(_) => BTreeMap::new(),
+            Audience::Public => BTreeMap::new(),
         }
     }
 
@@ -362,16 +347,6 @@ impl<'a> ShownVariant<'a> {
         self.variant.id
     }
 
-    /// Whether the variant is enabled, and for sale in the audience's market.
-    pub fn is_enabled(&self) -> bool {
-        self.offer.enabled
-    }
-
-    /// Returns the price that a shopper pays.
-    pub fn price(&self) -> Price {
-        self.offer.price()
-    }
-
     /// Returns all fields that the audience gets.
     pub fn view(&self) -> VariantView {
         let Self {
@@ -383,8 +358,8 @@ impl<'a> ShownVariant<'a> {
         VariantView {
             id: variant.id,
             product_id: variant.product_id,
-            market: audience.context().market_key().map(str::to_owned),
-            locale: audience.context().locale_tag().map(str::to_owned),
+            market: None,
+            locale: None,
             sku: fields.sku.clone(),
             options: fields.options.clone(),
             position: fields.position.unwrap_or_default(),

@@ -7,9 +7,9 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
-    Audience, Catalog, CatalogError, Fallbacks, FoundVariant, Image, LabelGroup, LanguageTag,
-    Market, Markets, Money, OptionValues, PartialPriorPrice, Price, PricedVariants, PriorPrice,
-    ProductLink, ViewContext, normalize_sku,
+    Catalog, CatalogError, Fallbacks, FoundVariant, Image, LabelGroup, LanguageTag, Market,
+    Markets, Money, OptionValues, PartialPriorPrice, Price, PricedVariants, PriorPrice,
+    ProductLink, normalize_sku,
 };
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_shop::access::{can_read, find_market};
@@ -171,14 +171,14 @@ pub(crate) async fn get_availability(
     let location = location?;
     let (priced, mut rows) = found.map_err(to_problem)?;
     let market = readable_market(catalog, &caller, &query, &priced).await?;
-    let audience = Audience::Public(ViewContext::new(market.as_deref()));
+    let market = market.as_deref();
     let (variants, quantities): (Vec<FoundVariant>, Vec<Option<i64>>) = priced
         .variants
         .into_iter()
         .enumerate()
         .filter_map(|(at, found)| Some((found?, query.quantity.get(at).copied())))
         .filter(|(found, _)| can_read(&caller, found.status()) && !found.is_unreadable)
-        .filter(|(found, _)| market.is_none() || found.variant.shown_to(audience).is_enabled())
+        .filter(|(found, _)| market.is_none_or(|market| found.variant.is_for_sale_in(market)))
         .unzip();
     let prior = match priced.prior {
         None if query.details => {
@@ -210,8 +210,11 @@ pub(crate) async fn get_availability(
                 Availability::Backorder => supply.restock_expected_at(&found.variant.fields, now),
                 _ => None,
             };
-            let shown = found.shown_to(audience);
-            let prior_price = prior.get(&found.variant, market.as_deref());
+            let price = match market {
+                Some(market) => found.variant.price_in(market),
+                None => found.variant.price.clone(),
+            };
+            let prior_price = prior.get(&found.variant, market);
             let options = found
                 .variant
                 .fields
@@ -221,9 +224,9 @@ pub(crate) async fn get_availability(
             Offer {
                 locale: locale.as_ref().map(|locale| locale.tag().to_owned()),
                 labels: locale.as_ref().map(|locale| locale.labels_for(options)),
-                price: shown.variant.price(),
-                product: shown.product,
-                image: shown.image,
+                price,
+                product: found.product.clone(),
+                image: found.image.clone(),
                 availability,
                 restock_expected_at,
                 can_order: quantity
@@ -258,15 +261,7 @@ async fn readable_market(
         None => catalog.markets().await?,
     };
     let mut market = find_market(&markets, key, caller)?;
-    let audience = Audience::Public(ViewContext::new(Some(&*market)));
-    let is_on_sale = |found: &FoundVariant| {
-        found
-            .variant
-            .shown_to(audience)
-            .price()
-            .compare_at
-            .is_some()
-    };
+    let is_on_sale = |found: &FoundVariant| found.variant.price_in(&market).compare_at.is_some();
     if query.details && priced.variants.iter().flatten().any(is_on_sale) {
         market = Arc::new(catalog.with_previous_values(&market).await?);
     }

@@ -67,9 +67,7 @@ fn to_indexed(
     fallbacks: Option<&Fallbacks>,
 ) -> stanchion_search::Product {
     let fields = &product.fields;
-    let images = product
-        .shown_to(Audience::Public(ViewContext::default()))
-        .ready_images();
+    let images = product.shown_to(Audience::Public).ready_images();
     let of_variants: HashSet<_> = product
         .variants
         .iter()

@@ -3,9 +3,7 @@ use stanchion_kernel::Uuid;
 
 use super::{edited, lamp, patched, pointers, shirt, skus, try_create, write, write_if};
 use crate::limits::MAX_VARIANTS;
-use crate::{
-    Audience, CatalogError, EditKind, Precondition, Product, ProductEdit, ViewContext, Write,
-};
+use crate::{Audience, CatalogError, EditKind, Precondition, Product, ProductEdit, Write};
 
 #[track_caller]
 fn patch(product: &Product, patch: Value) -> Write {
@@ -200,11 +198,7 @@ fn quantities_are_handed_to_the_caller() {
 #[test]
 fn a_public_page_leaves_the_value_of_a_disabled_variant_in_its_place() {
     let shirt = patched(&shirt(), json!({"sku": "M", "enabled": false}));
-    let page = json!(
-        shirt
-            .shown_to(Audience::Public(ViewContext::default()))
-            .view()
-    );
+    let page = json!(shirt.shown_to(Audience::Public).view());
     assert!(write(&shirt, EditKind::Put, page).unwrap().is_none());
 }
 

@@ -10,7 +10,7 @@ use crate::{
     ViewContext, ViewInputs,
 };
 
-const PUBLIC: Audience<'_> = Audience::Public(ViewContext::new(None));
+const PUBLIC: Audience = Audience::Public;
 
 fn image(n: u8) -> Image {
     Image {
@@ -95,7 +95,7 @@ fn an_image_of_only_disabled_variants_is_private() {
 }
 
 #[test]
-fn a_cached_view_gives_the_same_market_view_as_the_stored_product() {
+fn the_public_part_gives_a_market_the_prices_of_the_stored_product() {
     let fields = json!({"currency": "JPY", "rate": "163.5", "follows_sales": true});
     let market = Market {
         key: "jp".to_owned(),
@@ -121,8 +121,17 @@ fn a_cached_view_gives_the_same_market_view_as_the_stored_product() {
     inputs.apply_market(&market, &mut view.details, view.variants.iter_mut());
     view.variants.retain(|variant| variant.enabled);
     assert_eq!(image_numbers(&view.details.images), [1, 2]);
-    let in_japan = Audience::Public(ViewContext::new(Some(&market)));
-    assert_eq!(json!(view), json!(shirt.shown_to(in_japan).view()));
+    assert_eq!(view.details.summary.market.as_deref(), Some("jp"));
+    let options = &view.details.summary.options;
+    let sizes = options.iter().find(|option| option.name == "Size").unwrap();
+    assert_eq!(sizes.values, ["M", "L"]);
+    assert!(!shirt.variants[0].is_for_sale_in(&market));
+    assert_eq!(view.variants.len(), 2);
+    for (at, amount) in [3107, 5000].into_iter().enumerate() {
+        let price = &view.variants[at].price;
+        assert_eq!(price.amount, amount);
+        assert_eq!(*price, shirt.variants[at + 1].price_in(&market));
+    }
 }
 
 #[test]

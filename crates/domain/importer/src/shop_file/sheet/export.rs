@@ -38,7 +38,7 @@ pub struct SheetStock {
 /// The columns of an export.
 #[derive(Clone, Debug)]
 pub struct SheetColumns {
-    audience: Audience<'static>,
+    audience: Audience,
     columns: Vec<String>,
     /// The currency of each market that has columns.
     currencies: HashMap<String, String>,
@@ -48,7 +48,7 @@ pub struct SheetColumns {
 
 impl SheetColumns {
     /// Creates the fixed columns.
-    pub fn new(audience: Audience<'static>, has_quantity: bool) -> Self {
+    pub fn new(audience: Audience, has_quantity: bool) -> Self {
         let fixed = FIXED
             .into_iter()
             .map(|(name, _)| name)

@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use stanchion_catalog::{Audience, Image, ImageState, ViewContext};
+use stanchion_catalog::{Audience, Image, ImageState};
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::problems::to_problem;
 use stanchion_web::auth::Caller;
@@ -35,8 +35,7 @@ pub(crate) async fn get_image(
     let image = if can_read_inactive(&caller) {
         product.images.iter().find(is_wanted)
     } else if product.is_public() {
-        let public = Audience::Public(ViewContext::default());
-        product.shown_to(public).images().find(is_wanted)
+        product.shown_to(Audience::Public).images().find(is_wanted)
     } else {
         None
     };

@@ -6,7 +6,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
-use stanchion_catalog::{Audience, ViewContext};
+use stanchion_catalog::Audience;
 use stanchion_importer::{ExportOptions, export};
 use stanchion_kernel::Uuid;
 use stanchion_shop::access::can_read_inactive;
@@ -72,7 +72,7 @@ pub(crate) async fn export_catalog(
     let audience = if can_read_inactive(&caller) {
         Audience::Editor
     } else {
-        Audience::Public(ViewContext::default())
+        Audience::Public
     };
     let options = ExportOptions {
         complete: complete.unwrap_or_default(),

@@ -8,7 +8,6 @@ use futures_util::TryFutureExt as _;
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
     Audience, Catalog, CatalogError, ListQuery, Product, ProductItem, ShownVariant, Sort, Status,
-    ViewContext,
 };
 use stanchion_guard::{Class, Switch};
 use stanchion_kernel::Uuid;
@@ -198,7 +197,7 @@ async fn read_page(shop: Shop, query: ListQuery, reader: Reader) -> Result<Bytes
         Some(Supply::read(catalog, shop.stock(), skus).await?)
     };
     // Lists are cached, so even an editor gets public items.
-    let public = Audience::Public(ViewContext::default());
+    let public = Audience::Public;
     let mut shown = Vec::new();
     for product in &page.items {
         if reader == Reader::Shopper {

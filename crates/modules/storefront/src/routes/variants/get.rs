@@ -3,7 +3,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{Audience, FoundVariant, Image, ProductLink, VariantView, ViewContext};
+use stanchion_catalog::{Audience, FoundVariant, Image, ProductLink, VariantView};
 use stanchion_shop::access::{can_read, can_read_inactive};
 use stanchion_shop::problems::to_problem;
 use stanchion_web::auth::{Caller, Scope, forbidden};
@@ -34,7 +34,7 @@ impl VariantItem {
         let audience = if can_read_inactive(caller) {
             Audience::Editor
         } else {
-            Audience::Public(ViewContext::default())
+            Audience::Public
         };
         let shown = found.shown_to(audience);
         Self {
