@@ -1,5 +1,4 @@
 SELECT replaced_at, regular_price, sale_price, sale_starts_at, sale_ends_at
 FROM stanchion_catalog.former_prices
-WHERE variant_id = $1 AND replaced_at <= to_timestamp(0) + $2 --? postgres
-WHERE variant_id = $1 AND replaced_at <= $2 --? !postgres
+WHERE variant_id = $1 AND replaced_at <= timestamptz 'epoch' + $2
 ORDER BY replaced_at DESC LIMIT $3

@@ -14,8 +14,8 @@ LEFT JOIN stanchion_catalog.former_prices AS f ON --? !postgres
     v.sale_price IS NOT NULL AND f.variant_id = v.id AND f.replaced_at >= coalesce((
         SELECT o.replaced_at FROM stanchion_catalog.former_prices AS o
         WHERE o.variant_id = v.id AND o.sale_price IS DISTINCT FROM v.sale_price ORDER BY o.replaced_at DESC LIMIT 1
-    ), v.created_at) - $2::interval OFFSET 0) AS f ON true --? postgres
-    ), v.created_at) - $2 --? !postgres
+    ), v.created_at) - $2::interval
+OFFSET 0) AS f ON true --? postgres
 WHERE v.id {in ids $1} --? !products !skus
 WHERE v.product_id {in ids $1} AND v.price_amount < v.regular_price --? products
 WHERE v.sku {in texts $1} AND (v.price_amount < v.regular_price OR v.price_changes_at IS NOT NULL) --? skus

@@ -3,6 +3,6 @@
 UPDATE stanchion_catalog.variants SET repriced_at = now()
 WHERE id {in SELECT id FROM stanchion_catalog.variants
     WHERE product_id {in ids $1} AND coalesce(price_changes_at <= now() OR markets_change_at <= now(), false)
-    FOR NO KEY UPDATE SKIP LOCKED --? postgres
+    FOR NO KEY UPDATE SKIP LOCKED
 }
 RETURNING id, product_id, repriced_at, markets_change_at, coalesce(CAST(markets AS text), '{}') AS markets
