@@ -10,7 +10,7 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 
 use stanchion_kernel::Timestamp;
 use stanchion_store::query::Row;
-use stanchion_store::{Statement, StoreError, Tx};
+use stanchion_store::{Statement, StoreError};
 
 pub use self::put::{LocaleEdit, SavedLocale};
 use crate::sql::statement;
@@ -69,12 +69,6 @@ impl Catalog {
             .query()
             .read(&self.store, |row| row.get("tag"))
             .await?;
-        Ok(tags.into_iter().collect())
-    }
-
-    /// Like [`Catalog::locale_tags`], within a transaction.
-    pub async fn locale_tags_in(&self, tx: &mut Tx) -> Result<BTreeSet<String>, StoreError> {
-        let tags: Vec<String> = VERSIONS.query().run_in(tx, |row| row.get("tag")).await?;
         Ok(tags.into_iter().collect())
     }
 
