@@ -20,7 +20,7 @@ use stanchion_limits_api::{LimitsApi, buckets};
 use stanchion_merchant::Merchant;
 use stanchion_ops::{Drill, Ops, OpsConfig};
 use stanchion_shop::{Shop, ShopSettings};
-use stanchion_store::{Migration, Migrations};
+use stanchion_store::{Migrations, migrations};
 use stanchion_storefront::Storefront;
 use stanchion_web::auth::Authenticator;
 use stanchion_web::auth::oidc::Provider;
@@ -48,18 +48,9 @@ pub const MIGRATIONS: [Migrations; 10] = [
 ];
 
 /// Schema of the binary itself: the fingerprint of the secret, and the time of the last backup.
-pub(crate) const OWN_MIGRATIONS: Migrations = Migrations {
+pub(crate) const OWN_MIGRATIONS: Migrations = migrations! {
     component: "server",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/postgres/0001_init.sql"),
-    }],
+    steps: ["0001_init"],
 };
 
 /// Returns the kinds of jobs that the binary runs itself.

@@ -14,7 +14,7 @@ use std::time::Duration;
 use serde_json::json;
 use stanchion_kernel::{Ids, Timestamp, Uuid};
 use stanchion_store::feed::{Change, Consumer, Follower, Kind, Page, Start, append};
-use stanchion_store::{Migration, Migrations, Store, StoreError, Tx};
+use stanchion_store::{Migrations, Store, StoreError, Tx, migrations};
 use subtle::ConstantTimeEq as _;
 
 use crate::audit::{self, Action, Entry};
@@ -24,101 +24,18 @@ use crate::scope::Scope;
 use cache::Cache;
 
 /// Schema of the API keys, people and the audit log. It needs the schema of `stanchion-store`.
-pub const MIGRATIONS: Migrations = Migrations {
+pub const MIGRATIONS: Migrations = migrations! {
     component: "web",
-    sqlite: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/sqlite/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "people",
-            sql: include_str!("../migrations/sqlite/0002_people.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "keys_by_person",
-            sql: include_str!("../migrations/sqlite/0003_keys_by_person.sql"),
-        },
-        Migration {
-            version: 4,
-            name: "key_restrictions",
-            sql: include_str!("../migrations/sqlite/0004_key_restrictions.sql"),
-        },
-        Migration {
-            version: 5,
-            name: "session_origins",
-            sql: include_str!("../migrations/sqlite/0005_session_origins.sql"),
-        },
-        Migration {
-            version: 6,
-            name: "audit_log",
-            sql: include_str!("../migrations/sqlite/0006_audit_log.sql"),
-        },
-        Migration {
-            version: 7,
-            name: "provider_accounts",
-            sql: include_str!("../migrations/sqlite/0007_provider_accounts.sql"),
-        },
-        Migration {
-            version: 8,
-            name: "people_by_account",
-            sql: include_str!("../migrations/sqlite/0008_people_by_account.sql"),
-        },
-        Migration {
-            version: 9,
-            name: "account_emails",
-            sql: include_str!("../migrations/sqlite/0009_account_emails.sql"),
-        },
-    ],
-    postgres: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/postgres/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "people",
-            sql: include_str!("../migrations/postgres/0002_people.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "keys_by_person",
-            sql: include_str!("../migrations/postgres/0003_keys_by_person.sql"),
-        },
-        Migration {
-            version: 4,
-            name: "key_restrictions",
-            sql: include_str!("../migrations/postgres/0004_key_restrictions.sql"),
-        },
-        Migration {
-            version: 5,
-            name: "session_origins",
-            sql: include_str!("../migrations/postgres/0005_session_origins.sql"),
-        },
-        Migration {
-            version: 6,
-            name: "audit_log",
-            sql: include_str!("../migrations/postgres/0006_audit_log.sql"),
-        },
-        Migration {
-            version: 7,
-            name: "provider_accounts",
-            sql: include_str!("../migrations/postgres/0007_provider_accounts.sql"),
-        },
-        Migration {
-            version: 8,
-            name: "people_by_account",
-            sql: include_str!("../migrations/postgres/0008_people_by_account.sql"),
-        },
-        Migration {
-            version: 9,
-            name: "account_emails",
-            sql: include_str!("../migrations/postgres/0009_account_emails.sql"),
-        },
+    steps: [
+        "0001_init",
+        "0002_people",
+        "0003_keys_by_person",
+        "0004_key_restrictions",
+        "0005_session_origins",
+        "0006_audit_log",
+        "0007_provider_accounts",
+        "0008_people_by_account",
+        "0009_account_emails",
     ],
 };
 

@@ -20,32 +20,33 @@ pub(crate) const MAX_WAIT: Duration = Duration::from_mins(10);
 /// Pause between two attempts, in which the delayed requests catch up.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
+/// Builds a crate's [`Migrations`] from the names of its SQL files, such as `0002_subtitle`.
+///
+/// Each step needs a file in both `migrations/sqlite` and `migrations/postgres`. The paths are
+/// relative to the calling file, which must be directly in `src`.
+#[macro_export]
+macro_rules! migrations {
+    (component: $component:literal, steps: [$($step:literal),+ $(,)?] $(,)?) => {
+        $crate::Migrations {
+            component: $component,
+            sqlite: &[$($crate::Migration::from_file(
+                $step,
+                include_str!(concat!("../migrations/sqlite/", $step, ".sql")),
+            )),+],
+            postgres: &[$($crate::Migration::from_file(
+                $step,
+                include_str!(concat!("../migrations/postgres/", $step, ".sql")),
+            )),+],
+        }
+    };
+}
+
 /// Schema of this crate: feed, idempotency keys, references to objects.
-pub const MIGRATIONS: Migrations = Migrations {
+pub const MIGRATIONS: Migrations = migrations! {
     component: "store",
-    sqlite: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/sqlite/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "pending",
-            sql: include_str!("../migrations/sqlite/0002_pending.sql"),
-        },
-    ],
-    postgres: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/postgres/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "pending",
-            sql: include_str!("../migrations/postgres/0002_pending.sql"),
-        },
+    steps: [
+        "0001_init",
+        "0002_pending",
     ],
 };
 
@@ -84,6 +85,19 @@ pub struct Migration {
 }
 
 impl Migration {
+    /// Creates a step from a file's name without the extension, and its contents.
+    ///
+    /// # Panics
+    /// If the name is not of the form `0002_subtitle`. In a constant, that is a compile error.
+    pub const fn from_file(stem: &'static str, sql: &'static str) -> Self {
+        let (number, rest) = stem.split_at(4);
+        let (separator, name) = rest.split_at(1);
+        match (i64::from_str_radix(number, 10), separator.as_bytes()) {
+            (Ok(version), b"_") => Self { version, name, sql },
+            _ => panic!("name a migration like `0002_subtitle`"),
+        }
+    }
+
     /// Whether the step runs in a transaction.
     pub fn is_transactional(&self) -> bool {
         !self.sql.starts_with("-- no-transaction")

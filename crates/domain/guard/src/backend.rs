@@ -7,46 +7,17 @@ use rusqlite::Connection;
 use serde::Serialize;
 use stanchion_kernel::Uuid;
 use stanchion_store::query::{Query, Row};
-use stanchion_store::{Migration, Migrations, Reserved, Store, StoreError, Tx};
+use stanchion_store::{Migrations, Reserved, Store, StoreError, Tx, migrations};
 
 use crate::Entry;
 
 /// Tables of this crate.
-pub const MIGRATIONS: Migrations = Migrations {
+pub const MIGRATIONS: Migrations = migrations! {
     component: "guard",
-    sqlite: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/sqlite/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "audited",
-            sql: include_str!("../migrations/sqlite/0002_audited.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "unaudited_entries",
-            sql: include_str!("../migrations/sqlite/0003_unaudited_entries.sql"),
-        },
-    ],
-    postgres: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/postgres/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "audited",
-            sql: include_str!("../migrations/postgres/0002_audited.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "unaudited_entries",
-            sql: include_str!("../migrations/postgres/0003_unaudited_entries.sql"),
-        },
+    steps: [
+        "0001_init",
+        "0002_audited",
+        "0003_unaudited_entries",
     ],
 };
 

@@ -7,23 +7,14 @@ use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind, append_postgres, append_sqlite};
 use stanchion_store::postgres::{Pipeline, query, query_scalar};
 use stanchion_store::query::Query;
-use stanchion_store::{Backend, Migration, Migrations, Reserved, Store, StoreError};
+use stanchion_store::{Backend, Migrations, Reserved, Store, StoreError, migrations};
 
 use crate::{Incident, IncidentEvent, IncidentEventKind};
 
 /// Tables of this crate.
-pub const MIGRATIONS: Migrations = Migrations {
+pub const MIGRATIONS: Migrations = migrations! {
     component: "incident",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/postgres/0001_init.sql"),
-    }],
+    steps: ["0001_init"],
 };
 
 /// Topic of incidents in the change feed. Their states are `opened`, `mitigation_started`, `mitigation_ended` and `resolved`.

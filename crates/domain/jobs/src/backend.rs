@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::Entropy;
-use stanchion_store::{Backend, Migration, Migrations, Store, StoreConfig, StoreError};
+use stanchion_store::{Backend, Migrations, Store, StoreConfig, StoreError, migrations};
 
 use crate::model::{NewJob, QueueName};
 pub use crate::rescue::RescueRules;
@@ -37,91 +37,17 @@ pub use queue::{
 pub use sqlite::cancel_offline;
 
 /// Tables of this crate. They require those of `stanchion-store`.
-pub const MIGRATIONS: Migrations = Migrations {
+pub const MIGRATIONS: Migrations = migrations! {
     component: "jobs",
-    sqlite: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/sqlite/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "concurrency",
-            sql: include_str!("../migrations/sqlite/0002_concurrency.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "lines",
-            sql: include_str!("../migrations/sqlite/0003_lines.sql"),
-        },
-        Migration {
-            version: 4,
-            name: "places",
-            sql: include_str!("../migrations/sqlite/0004_places.sql"),
-        },
-        Migration {
-            version: 5,
-            name: "blocked",
-            sql: include_str!("../migrations/sqlite/0005_blocked.sql"),
-        },
-        Migration {
-            version: 6,
-            name: "rates",
-            sql: include_str!("../migrations/sqlite/0006_rates.sql"),
-        },
-        Migration {
-            version: 7,
-            name: "lost_keys",
-            sql: include_str!("../migrations/sqlite/0007_lost_keys.sql"),
-        },
-        Migration {
-            version: 8,
-            name: "free_slots",
-            sql: include_str!("../migrations/sqlite/0008_free_slots.sql"),
-        },
-    ],
-    postgres: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/postgres/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "concurrency",
-            sql: include_str!("../migrations/postgres/0002_concurrency.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "lines",
-            sql: include_str!("../migrations/postgres/0003_lines.sql"),
-        },
-        Migration {
-            version: 4,
-            name: "places",
-            sql: include_str!("../migrations/postgres/0004_places.sql"),
-        },
-        Migration {
-            version: 5,
-            name: "blocked",
-            sql: include_str!("../migrations/postgres/0005_blocked.sql"),
-        },
-        Migration {
-            version: 6,
-            name: "rates",
-            sql: include_str!("../migrations/postgres/0006_rates.sql"),
-        },
-        Migration {
-            version: 7,
-            name: "lost_keys",
-            sql: include_str!("../migrations/postgres/0007_lost_keys.sql"),
-        },
-        Migration {
-            version: 8,
-            name: "free_slots",
-            sql: include_str!("../migrations/postgres/0008_free_slots.sql"),
-        },
+    steps: [
+        "0001_init",
+        "0002_concurrency",
+        "0003_lines",
+        "0004_places",
+        "0005_blocked",
+        "0006_rates",
+        "0007_lost_keys",
+        "0008_free_slots",
     ],
 };
 

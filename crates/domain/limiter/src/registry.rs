@@ -18,7 +18,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use stanchion_kernel::Timestamp;
 use stanchion_store::feed::{Consumer, Follower, Page, Start};
 use stanchion_store::query::Query;
-use stanchion_store::{Migration, Migrations, Store, StoreError};
+use stanchion_store::{Migrations, Store, StoreError, migrations};
 use tokio::sync::Mutex;
 
 use self::change::LimitChange;
@@ -38,31 +38,11 @@ const FIND: &str = "SELECT name, tokens, period_us, burst, fallback, servers, sh
     FROM stanchion_limiter.limits WHERE name = $1";
 
 /// The tables of this crate.
-pub const MIGRATIONS: Migrations = Migrations {
+pub const MIGRATIONS: Migrations = migrations! {
     component: "limiter",
-    sqlite: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/sqlite/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "quotas",
-            sql: include_str!("../migrations/sqlite/0002_quotas.sql"),
-        },
-    ],
-    postgres: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/postgres/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "quotas",
-            sql: include_str!("../migrations/postgres/0002_quotas.sql"),
-        },
+    steps: [
+        "0001_init",
+        "0002_quotas",
     ],
 };
 

@@ -4,7 +4,7 @@ use stanchion_kernel::calls::{self, CallKind};
 use stanchion_kernel::{Author, Clock, Entropy, Ids, Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::postgres::PgQuery;
-use stanchion_store::{Backend, Migration, Migrations, Store, StoreError, Transaction, Tx};
+use stanchion_store::{Backend, Migrations, Store, StoreError, Transaction, Tx, migrations};
 
 mod counts;
 mod identity;
@@ -35,101 +35,18 @@ pub use lists::{Page, ReservationCursor, ReservationFilter};
 pub(crate) use replay::outcome_of;
 
 /// The tables of this crate. They need the tables of `stanchion-store`.
-pub const MIGRATIONS: Migrations = Migrations {
+pub const MIGRATIONS: Migrations = migrations! {
     component: "stock",
-    sqlite: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/sqlite/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "authors",
-            sql: include_str!("../migrations/sqlite/0002_authors.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "safety_stock",
-            sql: include_str!("../migrations/sqlite/0003_safety_stock.sql"),
-        },
-        Migration {
-            version: 4,
-            name: "late_reports",
-            sql: include_str!("../migrations/sqlite/0004_late_reports.sql"),
-        },
-        Migration {
-            version: 5,
-            name: "sales",
-            sql: include_str!("../migrations/sqlite/0005_sales.sql"),
-        },
-        Migration {
-            version: 6,
-            name: "untallied_orders",
-            sql: include_str!("../migrations/sqlite/0006_untallied_orders.sql"),
-        },
-        Migration {
-            version: 7,
-            name: "deleted_skus",
-            sql: include_str!("../migrations/sqlite/0007_deleted_skus.sql"),
-        },
-        Migration {
-            version: 8,
-            name: "returns",
-            sql: include_str!("../migrations/sqlite/0008_returns.sql"),
-        },
-        Migration {
-            version: 9,
-            name: "ordered_lines",
-            sql: include_str!("../migrations/sqlite/0009_ordered_lines.sql"),
-        },
-    ],
-    postgres: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/postgres/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "authors",
-            sql: include_str!("../migrations/postgres/0002_authors.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "safety_stock",
-            sql: include_str!("../migrations/postgres/0003_safety_stock.sql"),
-        },
-        Migration {
-            version: 4,
-            name: "late_reports",
-            sql: include_str!("../migrations/postgres/0004_late_reports.sql"),
-        },
-        Migration {
-            version: 5,
-            name: "sales",
-            sql: include_str!("../migrations/postgres/0005_sales.sql"),
-        },
-        Migration {
-            version: 6,
-            name: "untallied_orders",
-            sql: include_str!("../migrations/postgres/0006_untallied_orders.sql"),
-        },
-        Migration {
-            version: 7,
-            name: "deleted_skus",
-            sql: include_str!("../migrations/postgres/0007_deleted_skus.sql"),
-        },
-        Migration {
-            version: 8,
-            name: "returns",
-            sql: include_str!("../migrations/postgres/0008_returns.sql"),
-        },
-        Migration {
-            version: 9,
-            name: "ordered_lines",
-            sql: include_str!("../migrations/postgres/0009_ordered_lines.sql"),
-        },
+    steps: [
+        "0001_init",
+        "0002_authors",
+        "0003_safety_stock",
+        "0004_late_reports",
+        "0005_sales",
+        "0006_untallied_orders",
+        "0007_deleted_skus",
+        "0008_returns",
+        "0009_ordered_lines",
     ],
 };
 

@@ -22,7 +22,7 @@ use stanchion_guard::{Name, Switch};
 use stanchion_http_client::AddressPolicy;
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_stock::{ORDER_TOPIC, QUANTITY_TOPIC};
-use stanchion_store::{Store, StoreError};
+use stanchion_store::{Migrations, Store, StoreError, migrations};
 use stanchion_web::audit::{Action, Entry};
 use stanchion_web::auth::Caller;
 use stanchion_web::{Problem, ProblemKind};
@@ -39,7 +39,13 @@ pub(crate) use definition::{Definition, Secrets};
 use delivery::Delivery;
 pub(crate) use row::Record;
 use row::{Cursor, Row, State};
-pub use row::{MIGRATIONS, is_stored, resume};
+pub use row::{is_stored, resume};
+
+/// Tables of this crate.
+pub const MIGRATIONS: Migrations = migrations! {
+    component: "events",
+    steps: ["0001_init"],
+};
 
 /// Duration of the lease, and so the longest pause after its holder has crashed.
 const LEASE: Duration = Duration::from_secs(6);

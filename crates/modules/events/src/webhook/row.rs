@@ -6,28 +6,13 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 use stanchion_store::feed::ClientPosition;
 use stanchion_store::query::{self, Query};
-use stanchion_store::{Migration, Migrations, Store, StoreError, Tx};
+use stanchion_store::{Store, StoreError, Tx};
 use stanchion_web::Host;
 use stanchion_web::audit::{self, Action, Actor, Entry};
 
 use super::send::is_gone;
 use super::{Definition, failed};
 use crate::{Attempt, ConnectionState, LastError};
-
-/// Tables of this crate.
-pub const MIGRATIONS: Migrations = Migrations {
-    component: "events",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../../migrations/postgres/0001_init.sql"),
-    }],
-};
 
 /// A longer lease than this was written while the clock was ahead.
 const MAX_LEASE: Duration = Duration::from_mins(1);
