@@ -59,7 +59,7 @@ const EDIT_WINDOW: Duration = Duration::from_hours(1);
 pub(crate) static EDIT_BY_KEY: Statement = statement(
     "history_recent",
     "SELECT id FROM stanchion_catalog.actions
-    WHERE action_key = $1 AND author_id = $2 AND created_at > now() - $3
+    WHERE action_key = $1 AND author_id = $2 AND created_at > now() - $3::interval
     ORDER BY created_at DESC LIMIT 1",
 );
 
