@@ -45,7 +45,10 @@ fn has_extension(path: &str, extension: &str) -> bool {
 
 /// All statements that are written for SQLite alone, with their paths.
 fn statements() -> Vec<(PathBuf, String)> {
-    let fill = |sql: &str| sql.replace("{uncounted}", stanchion_catalog::UNTRACKED_SQLITE);
+    let fill = |sql: &str| {
+        sql.replace("{uncounted}", stanchion_catalog::UNTRACKED_SQLITE)
+            .replace("{never}", "32503680000000000")
+    };
     let mut statements = Vec::new();
     for (name, text) in sources() {
         if RUN_ONCE.iter().any(|directory| name.contains(directory)) {
