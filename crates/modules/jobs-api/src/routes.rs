@@ -4,12 +4,14 @@ mod jobs;
 mod queues;
 mod schedules;
 
+use std::fmt::Display;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use stanchion_guard::Class::{Bulk, Reads, Sales, Writes};
 use stanchion_web::auth::Access::{self, Either, Key};
 use stanchion_web::auth::Scope::{JobsAdmin, JobsEnqueue, JobsRead, JobsWork};
-use stanchion_web::{Route, RouteKind};
+use stanchion_web::{Problem, Route, RouteKind};
 use utoipa_axum::routes;
 
 use crate::JobsApi;
@@ -51,4 +53,16 @@ pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
         Route::new(routes!(jobs::cleanup::cancel_jobs), ADMIN, Bulk),
         Route::new(routes!(jobs::cleanup::discard_jobs), ADMIN, Bulk),
     ]
+}
+
+/// Checks that the number at `pointer` in a request's body is within `range`.
+fn bounded<T>(pointer: &str, given: T, range: RangeInclusive<T>) -> Result<T, Problem>
+where
+    T: PartialOrd + Display,
+{
+    if !range.contains(&given) {
+        let why = format!("must be from {} to {}", range.start(), range.end());
+        return Err(Problem::invalid(pointer, why));
+    }
+    Ok(given)
 }

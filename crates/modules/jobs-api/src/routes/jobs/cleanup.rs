@@ -22,6 +22,7 @@ use utoipa::ToSchema;
 use super::representation::{JobReason, JobState};
 use crate::api::{JobsApi, only_queues};
 use crate::problems::to_problem;
+use crate::routes::bounded;
 
 /// Default number of retried jobs per second.
 const DEFAULT_PER_SECOND: u32 = 100;
@@ -169,7 +170,7 @@ pub(crate) async fn retry_jobs(
     Strict { value: input, .. }: Strict<RetryJobsInput>,
 ) -> Result<(StatusCode, Json<StepView>), Problem> {
     let per_second = input.per_second.unwrap_or(DEFAULT_PER_SECOND);
-    let per_second = bounded("/per_second", per_second)?;
+    let per_second = bounded("/per_second", per_second, 1..=MAX_PAGE)?;
     let edit = input.edit.map(|edit| Args::compact(&edit)).transpose();
     let action = Action::Retry(edit.map_err(to_problem)?);
     let selection = SelectionInput {
@@ -288,7 +289,7 @@ fn start(
 impl SelectionInput {
     /// Selects the jobs of this step from the caller's queues.
     async fn plan(self, api: &JobsApi, caller: &Caller, action: &Action) -> Result<Plan, Problem> {
-        let limit = bounded("/limit", self.limit.unwrap_or(MAX_PAGE))?;
+        let limit = bounded("/limit", self.limit.unwrap_or(MAX_PAGE), 1..=MAX_PAGE)?;
         let mut selection = Selection {
             after: self.cursor.map(JobId),
             ..Selection::default()
@@ -362,16 +363,5 @@ fn view(plan: Plan, dry_run: bool) -> StepView {
         jobs: plan.jobs.iter().map(|job| job.id).collect(),
         left: left.collect(),
         next_cursor: plan.next.map(|id| id.0),
-    }
-}
-
-fn bounded(pointer: &str, given: u32) -> Result<u32, Problem> {
-    if (1..=MAX_PAGE).contains(&given) {
-        Ok(given)
-    } else {
-        Err(Problem::invalid(
-            pointer,
-            format!("must be from 1 to {MAX_PAGE}"),
-        ))
     }
 }

@@ -15,6 +15,7 @@ use utoipa::ToSchema;
 
 use crate::JobsApi;
 use crate::problems::{ClaimProblems, to_problem};
+use crate::routes::bounded;
 use crate::routes::jobs::raw;
 
 /// Maximum wait time of a claim. The server can respond earlier.
@@ -130,7 +131,7 @@ pub(crate) async fn claim_jobs(
     let mut order = ClaimRequest {
         queue,
         worker: worker.owned_by(&caller.key()),
-        max_jobs: bounded("/max", input.max.unwrap_or(1), 1, MAX_CLAIM)?,
+        max_jobs: bounded("/max", input.max.unwrap_or(1), 1..=MAX_CLAIM)?,
         lease,
         wait: wait_for(input.wait_seconds)?.min(api.host.http.max_wait()),
         kinds: kinds(&input.kinds)?,
@@ -153,13 +154,13 @@ pub(crate) async fn claim_jobs(
 
 /// Duration of the requested lease.
 pub(crate) fn lease_for(seconds: Option<u64>) -> Result<Option<Duration>, Problem> {
-    let asked = seconds.map(|asked| bounded("/lease_seconds", asked, 1, LONGEST_LEASE_SECONDS));
+    let asked = seconds.map(|asked| bounded("/lease_seconds", asked, 1..=LONGEST_LEASE_SECONDS));
     Ok(asked.transpose()?.map(Duration::from_secs))
 }
 
 fn wait_for(seconds: Option<u64>) -> Result<Duration, Problem> {
     let seconds = seconds.unwrap_or_default();
-    bounded("/wait_seconds", seconds, 0, LONGEST_WAIT_SECONDS).map(Duration::from_secs)
+    bounded("/wait_seconds", seconds, 0..=LONGEST_WAIT_SECONDS).map(Duration::from_secs)
 }
 
 fn kinds(names: &[String]) -> Result<Vec<Kind>, Problem> {
@@ -175,22 +176,6 @@ fn kinds(names: &[String]) -> Result<Vec<Kind>, Problem> {
         kind.map_err(|error| Problem::invalid(format!("/kinds/{n}"), error))
     });
     kinds.collect()
-}
-
-fn bounded<T: Copy + PartialOrd + std::fmt::Display>(
-    pointer: &str,
-    given: T,
-    least: T,
-    max_jobs: T,
-) -> Result<T, Problem> {
-    if (least..=max_jobs).contains(&given) {
-        Ok(given)
-    } else {
-        Err(Problem::invalid(
-            pointer,
-            format!("must be from {least} to {max_jobs}"),
-        ))
-    }
 }
 
 fn view(job: &Claimed, lease_seconds: f64) -> ClaimedView {
