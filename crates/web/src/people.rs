@@ -480,28 +480,26 @@ impl People {
             rows::update(&mut tx, &person).await?;
             ended = rows::end_access(&mut tx, person.id).await?;
         }
-        let session = self
-            .add_session(&mut tx, person, proof, browser, &mut ended)
-            .await?;
-        entries.push(proof.entry(&session.person, browser));
-        self.commit(tx, entries, &ended).await?;
-        Ok(session)
+        self.commit_sign_in(tx, person, proof, browser, entries, ended)
+            .await
     }
 
-    /// Inserts a session, and adds those that make room for it to `ended`.
-    async fn add_session(
+    /// Inserts a session and commits. `entries` and `ended` are the audit entries and the ended
+    /// sessions of what the transaction has done so far.
+    async fn commit_sign_in(
         &self,
-        tx: &mut Tx,
+        mut tx: Tx,
         person: Person,
         proof: Proof,
         browser: &Browser,
-        ended: &mut Vec<Uuid>,
-    ) -> Result<Session, StoreError> {
+        mut entries: Vec<Entry>,
+        mut ended: Vec<Uuid>,
+    ) -> Result<Session, PeopleError> {
         // The browser overwrites its cookie, so only someone who has copied the old one could still use that session.
         if let Some(cookie) = &browser.replaced {
-            ended.extend(rows::delete_session_by_hash(tx, self.keys.hash(&cookie.0)).await?);
+            ended.extend(rows::delete_session_by_hash(&mut tx, self.keys.hash(&cookie.0)).await?);
         }
-        ended.extend(rows::trim_sessions(tx, person.id, MAX_SESSIONS - 1).await?);
+        ended.extend(rows::trim_sessions(&mut tx, person.id, MAX_SESSIONS - 1).await?);
         // An id from `Ids` could be guessed from the time, and from other ids of this server.
         let id = Uuid::from_bytes(self.store.entropy().bytes());
         let secret = Secret(self.keys.new_secret(person.process_tag.is_some()));
@@ -511,7 +509,10 @@ impl People {
         } else {
             IDLE_TIMEOUT
         };
-        rows::insert_session(tx, id, person.id, hash, browser, expires_in, proof.age()).await?;
+        let age = proof.age();
+        rows::insert_session(&mut tx, id, person.id, hash, browser, expires_in, age).await?;
+        entries.push(proof.entry(&person, browser));
+        self.commit(tx, entries, &ended).await?;
         Ok(Session { id, secret, person })
     }
 

@@ -101,12 +101,8 @@ impl People {
         }
         rows::update(&mut tx, &person).await?;
         let proof = Proof::Provider { age: assertion.age };
-        let session = self
-            .add_session(&mut tx, person, proof, browser, &mut ended)
-            .await?;
-        entries.push(proof.entry(&session.person, browser));
-        self.commit(tx, entries, &ended).await?;
-        Ok(session)
+        self.commit_sign_in(tx, person, proof, browser, entries, ended)
+            .await
     }
 
     /// Links the caller's own person to an account with the same address. Their password stays.

@@ -76,13 +76,8 @@ impl People {
         let created = entry(person.as_actor(browser), Action::PersonInvited, &person)
             .detail("role", person.role.as_str())
             .detail("first_owner", true);
-        let signed_in = Proof::Link.entry(&person, browser);
-        let mut ended = Vec::new();
-        let session = self
-            .add_session(&mut tx, person, Proof::Link, browser, &mut ended)
-            .await?;
-        self.commit(tx, [created, signed_in], &ended).await?;
-        Ok(session)
+        self.commit_sign_in(tx, person, Proof::Link, browser, vec![created], Vec::new())
+            .await
     }
 
     fn is_first_owner_link(&self, token: &Secret) -> bool {
