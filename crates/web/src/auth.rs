@@ -78,11 +78,6 @@ impl Authenticator {
         &self.keys
     }
 
-    /// Whether the catalog can be read without credentials.
-    pub fn anonymous_read(&self) -> bool {
-        self.anonymous_read
-    }
-
     /// Maximum lifetime of a new key of this caller. Tokens are valid only for minutes, so their keys must expire.
     pub fn max_key_life(&self, creator: &Caller) -> Option<Duration> {
         matches!(creator.identity, Identity::Token(_)).then_some(self.max_key_life)
