@@ -12,8 +12,8 @@
 
 use std::time::Duration;
 
-use rusqlite::Connection;
-use rusqlite::types::{FromSql, Value};
+use rusqlite::types::{FromSql, Value, ValueRef};
+use rusqlite::{Connection, Rows};
 use stanchion_kernel::Timestamp;
 
 use crate::postgres::{Decode, Interval, Parameter, PgQuery, PgRow, query};
@@ -53,9 +53,37 @@ impl<T: Parameter + Send + Sync> Bound for (T, fn(T) -> Value) {
 /// A row of a [`Query`].
 pub enum Row<'a> {
     /// A row of SQLite.
-    Sqlite(&'a rusqlite::Row<'a>),
+    Sqlite(SqliteRow<'a>),
     /// A row of PostgreSQL.
     Postgres(&'a PgRow),
+}
+
+/// A row of SQLite, with the names of its columns.
+///
+/// The driver finds a column by asking SQLite for one name after another, which would take hundreds
+/// of calls for each row of a product. So [`convert_sqlite`] reads the names once for all rows.
+#[derive(Clone, Copy)]
+pub struct SqliteRow<'a> {
+    row: &'a rusqlite::Row<'a>,
+    names: &'a [String],
+}
+
+impl<'a> SqliteRow<'a> {
+    /// Reads a column without copying its value.
+    pub fn get_ref(self, column: &str) -> rusqlite::Result<ValueRef<'a>> {
+        self.row.get_ref(self.position(column)?)
+    }
+
+    fn get<T: FromSql>(self, column: &str) -> rusqlite::Result<T> {
+        self.row.get(self.position(column)?)
+    }
+
+    fn position(self, column: &str) -> rusqlite::Result<usize> {
+        self.names
+            .iter()
+            .position(|name| name.eq_ignore_ascii_case(column))
+            .ok_or_else(|| rusqlite::Error::InvalidColumnName(column.to_owned()))
+    }
 }
 
 type Convert<T> = fn(&Row<'_>) -> Result<T, StoreError>;
@@ -219,10 +247,27 @@ impl Query {
             if let Some(number) = text.clock_parameter {
                 statement.raw_bind_parameter(number, now)?;
             }
-            let rows = statement.raw_query();
-            rows.and_then(|row| convert(&Row::Sqlite(row))).collect()
+            convert_sqlite(statement.raw_query(), convert)
         }
     }
+}
+
+/// Converts all rows of a statement on SQLite.
+pub fn convert_sqlite<T>(
+    mut rows: Rows<'_>,
+    mut convert: impl FnMut(&Row<'_>) -> Result<T, StoreError>,
+) -> Result<Vec<T>, StoreError> {
+    let mut names = Vec::new();
+    let mut converted = Vec::new();
+    while let Some(row) = rows.next()? {
+        // The names are final only now, because SQLite prepares a statement again after a migration.
+        if names.is_empty() {
+            let statement: &rusqlite::Statement<'_> = row.as_ref();
+            names.extend(statement.column_names().into_iter().map(str::to_owned));
+        }
+        converted.push(convert(&Row::Sqlite(SqliteRow { row, names: &names }))?);
+    }
+    Ok(converted)
 }
 
 fn convert_all<T>(rows: &[PgRow], convert: Convert<T>) -> Result<Vec<T>, StoreError> {
@@ -253,7 +298,7 @@ impl Row<'_> {
     pub fn optional_time(&self, column: &str) -> Result<Option<Timestamp>, StoreError> {
         Ok(match self {
             Self::Sqlite(row) => row
-                .get::<_, Option<_>>(&*format!("{column}_us"))?
+                .get::<Option<_>>(&format!("{column}_us"))?
                 .map(Timestamp::from_micros),
             Self::Postgres(row) => row.try_get::<Option<_>, _>(column)?.map(StoredTime::get),
         })
@@ -318,6 +363,24 @@ LIMIT 1 --? !postgres";
             for_postgres(SQL),
             "SELECT k.id, k.created_at, now() AS read_at FROM stanchion_web.keys AS k\nWHERE expires_at>now() + $1\nFOR SHARE"
         );
+    }
+
+    #[test]
+    fn columns_are_found_by_name_after_a_migration_has_moved_them() {
+        let connection = Connection::open_in_memory().unwrap();
+        let create = "CREATE TABLE t (a, b, c); INSERT INTO t VALUES (1, 2, 3), (4, 5, 6)";
+        connection.execute_batch(create).unwrap();
+        let read = |column: &str| {
+            let mut statement = connection.prepare_cached("SELECT * FROM t").unwrap();
+            convert_sqlite(statement.raw_query(), |row| row.get::<i64>(column))
+        };
+        assert_eq!(read("b").unwrap(), [2, 5]);
+
+        connection
+            .execute_batch("ALTER TABLE t DROP COLUMN a")
+            .unwrap();
+        assert_eq!(read("b").unwrap(), [2, 5]);
+        assert!(read("a").is_err());
     }
 
     #[test]

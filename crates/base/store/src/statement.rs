@@ -8,7 +8,7 @@ use std::sync::{OnceLock, PoisonError, RwLock};
 use rusqlite::{Connection, Params};
 
 use crate::StoreError;
-use crate::query::{Query, Row};
+use crate::query::{Query, Row, convert_sqlite};
 
 /// A statement whose text depends on the database, or has optional lines. Each of its texts is made once, so keep it in a `static`.
 ///
@@ -115,11 +115,10 @@ impl Statement {
         &self,
         connection: &Connection,
         parameters: impl Params,
-        mut convert: impl FnMut(&Row<'_>) -> Result<T, StoreError>,
+        convert: impl FnMut(&Row<'_>) -> Result<T, StoreError>,
     ) -> Result<Vec<T>, StoreError> {
         let mut statement = connection.prepare_cached(self.sqlite(&[]).sql)?;
-        let rows = statement.query_and_then(parameters, |row| convert(&Row::Sqlite(row)))?;
-        rows.collect()
+        convert_sqlite(statement.query(parameters)?, convert)
     }
 
     /// Runs a statement without rows on a connection to SQLite.

@@ -1,8 +1,9 @@
-use rusqlite::{Connection, OptionalExtension as _, Row};
+use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::{Timestamp, Uuid};
 
 use super::position::{Newest, Position, Seen, Start, incarnation};
 use super::{Change, Entry, Kind, Read};
+use crate::query::{Row, convert_sqlite};
 use crate::{Sqlite, StoreError};
 
 const STATE: &str = include_str!("state_sqlite.sql");
@@ -105,9 +106,7 @@ pub(super) async fn poll(
         }
         let mut statement = connection.prepare_cached(POLL)?;
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-        let entries = statement
-            .query_map((last.seq, limit), entry)?
-            .collect::<Result<Vec<_>, _>>()?;
+        let entries = convert_sqlite(statement.query((last.seq, limit))?, entry)?;
         let newest = entries.last().map_or(last, |entry| Newest {
             seq: entry.seq,
             at_us: entry.at.as_micros(),
@@ -117,7 +116,7 @@ pub(super) async fn poll(
     sqlite.read("feed_poll", read).await
 }
 
-fn entry(row: &Row<'_>) -> rusqlite::Result<Entry> {
+fn entry(row: &Row<'_>) -> Result<Entry, StoreError> {
     let kind: String = row.get("kind")?;
     let seq: i64 = row.get("seq")?;
     Ok(Entry {
@@ -125,10 +124,10 @@ fn entry(row: &Row<'_>) -> rusqlite::Result<Entry> {
         transaction: seq.unsigned_abs(),
         at: Timestamp::from_micros(row.get("at_us")?),
         change: Change {
-            topic: row.get::<_, String>("topic")?.into(),
+            topic: row.get::<String>("topic")?.into(),
             key: row.get("key")?,
             version: row.get("version")?,
-            state: row.get::<_, Option<String>>("state")?.map(Into::into),
+            state: row.get::<Option<String>>("state")?.map(Into::into),
             kind: Kind::parse(&kind),
         },
     })

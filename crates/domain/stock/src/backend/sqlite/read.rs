@@ -100,17 +100,12 @@ pub(super) fn view(
     let mut all_locations = Vec::new();
     if batch.needs_locations(&rows) {
         let mut statement = connection.prepare_cached(query::for_sqlite(locations::LIST))?;
-        let stored =
-            statement.query_and_then([], |row| locations::location(&query::Row::Sqlite(row)))?;
-        all_locations = stored.collect::<Result<_, _>>()?;
+        all_locations = query::convert_sqlite(statement.query([])?, locations::location)?;
     }
     let mut defaults = None;
     if batch.needs_defaults(&rows) {
         let mut statement = connection.prepare_cached(query::for_sqlite(threshold::VALUE))?;
-        defaults = statement
-            .query_and_then([], |row| threshold::defaults(&query::Row::Sqlite(row)))?
-            .next()
-            .transpose()?;
+        defaults = query::convert_sqlite(statement.query([])?, threshold::defaults)?.pop();
     }
     let mut view = View {
         defaults: defaults.unwrap_or_default(),
@@ -268,10 +263,8 @@ fn follow_renames(
     let mut previous = Vec::new();
     for sku in found.renamable() {
         let mut statement = connection.prepare_cached(sql)?;
-        let names = statement.query_and_then([sku], |row| {
-            former_skus::former_sku(&query::Row::Sqlite(row))
-        })?;
-        previous.extend(names.collect::<Result<Vec<_>, _>>()?);
+        let rows = statement.query([sku])?;
+        previous.extend(query::convert_sqlite(rows, former_skus::former_sku)?);
     }
     found.follow_renames(&previous);
     Ok(found)
@@ -283,7 +276,7 @@ fn history(
     purpose: Purpose,
 ) -> Result<History, StoreError> {
     let mut statement = connection.prepare_cached(HISTORY)?;
-    let mut rows = statement.query((
+    let rows = statement.query((
         &shelf.sku,
         shelf.epoch,
         &shelf.location,
@@ -293,9 +286,7 @@ fn history(
         purpose.order().map(Uuid::into_bytes),
     ))?;
     let mut history = History::default();
-    while let Some(row) = rows.next()? {
-        extend_history(&mut history, &query::Row::Sqlite(row))?;
-    }
+    query::convert_sqlite(rows, |row| extend_history(&mut history, row))?;
     Ok(history)
 }
 
