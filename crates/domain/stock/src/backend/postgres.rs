@@ -313,7 +313,11 @@ impl StockStore for PostgresLedger {
     }
 
     async fn take(&self, batch: &Batch) -> Result<Option<Reservation>, StoreError> {
-        self.shortcut.take(&self.sales, batch).await
+        let made = self.shortcut.take(&self.sales, batch).await?;
+        if let Some(made) = &made {
+            self.views.contention.record_own_change(made.created_at);
+        }
+        Ok(made)
     }
 
     async fn lock_switches(

@@ -298,3 +298,14 @@ async fn only_the_wait_for_a_competitor_is_reported_to_the_queue() {
     receive(&subject.stock, "A", 1).await;
     assert_eq!(backend.take_lock_wait(), None);
 }
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_server_does_not_take_its_own_cart_for_a_competitor() {
+    // Like the queue, this strategy reserves a single line with one statement.
+    let (subject, _database) = databases::postgres(Strategy::Atomic).await;
+    receive(&subject.stock, "A", 1_000).await;
+    subject.stock.reserve(reserve("A", 1), None).await.unwrap();
+    receive(&subject.stock, "A", 1).await;
+    assert_eq!(subject.stock.backend().take_lock_wait(), None);
+}

@@ -28,6 +28,13 @@ impl Contention {
         last.at = last.at.max(view.now);
     }
 
+    /// Records a change that this server has made without a view, so that the next decision does
+    /// not take it for a competitor's.
+    pub(super) fn record_own_change(&self, at: Timestamp) {
+        let mut last = self.last();
+        last.at = last.at.max(at);
+    }
+
     pub(super) fn take_lock_wait(&self) -> Option<Duration> {
         self.last().lock_wait.take()
     }
