@@ -9,6 +9,7 @@
 //! Servers that sell the same bestsellers take turns at their rows. Say that a batch waits 15 ms for its locks. The carts that arrive
 //! meanwhile are too late for it, and need another turn. Had it started 11 ms later, it would have included most of them and ended at the
 //! same time. So a server that has waited for its turn pauses before its next batch.
+//! It does not if its queue is empty: carts are then too rare to be worth waiting for.
 
 mod batch;
 #[cfg(test)]
@@ -136,6 +137,7 @@ async fn work(mut worker: Worker) {
         pause = next_pause(
             pause,
             engine.backend.take_lock_wait(),
+            worker.queue.depth(),
             engine.config.deadline,
         );
         if !pause.is_zero() {
@@ -146,7 +148,15 @@ async fn work(mut worker: Worker) {
 }
 
 /// Returns the pause with which the last batch would have waited [`TARGET_LOCK_WAIT`]. It takes only a small part of a command's deadline.
-fn next_pause(last_pause: Duration, lock_wait: Option<Duration>, deadline: Duration) -> Duration {
+fn next_pause(
+    last_pause: Duration,
+    lock_wait: Option<Duration>,
+    waiting: usize,
+    deadline: Duration,
+) -> Duration {
+    if waiting == 0 {
+        return Duration::ZERO;
+    }
     let Some(lock_wait) = lock_wait else {
         return Duration::ZERO;
     };

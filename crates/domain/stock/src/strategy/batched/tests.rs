@@ -68,7 +68,13 @@ fn a_pause_follows_the_wait_for_locks_within_its_bounds() {
         (11, Some(90), 2_000, 20),
         (11, Some(90), 10, 1),
     ] {
-        let pause = next_pause(ms(last_pause), lock_wait.map(ms), ms(deadline));
+        let pause = next_pause(ms(last_pause), lock_wait.map(ms), 1, ms(deadline));
         assert_eq!(pause, ms(expected), "after {last_pause} and {lock_wait:?}");
     }
+}
+
+#[test]
+fn an_empty_queue_does_not_pause() {
+    let ms = Duration::from_millis;
+    assert_eq!(next_pause(ms(11), Some(ms(15)), 0, ms(2_000)), ms(0));
 }
