@@ -34,8 +34,12 @@ FROM (
             ELSE least(p.xid::text::bigint + 1, pg_snapshot_xmin(pg_current_snapshot())::text::bigint)
         END AS oldest_xid,
         -- The newest entry of the last poll ($2, $3) is missing if the database was replaced by an older copy.
-        $2 <= coalesce(p.seq, 0)
-            OR EXISTS (SELECT FROM stanchion_store.feed AS known WHERE known.seq = $2 AND known.at = $3) AS is_continued,
+        -- The range and the order select the primary key. With `seq = $2`, a plan that was made when
+        -- pruning had left one entry would read the whole index by transaction.
+        $2 <= coalesce(p.seq, 0) OR coalesce(
+            (SELECT at = $3 FROM stanchion_store.feed WHERE seq BETWEEN $2 AND $2 ORDER BY seq),
+            false
+        ) AS is_continued,
         -- Entries that are not in $1 may have been pruned.
         coalesce(
             NOT pg_visible_in_snapshot(p.pruned_by, $1::text::pg_snapshot)

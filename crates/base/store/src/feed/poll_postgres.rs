@@ -322,3 +322,28 @@ fn entry(row: &PgRow) -> Result<Option<Entry>, StoreError> {
         },
     }))
 }
+
+#[cfg(test)]
+mod tests {
+    use stanchion_testkit::Plan;
+
+    use super::FIRST_PAGE;
+    use crate::{MIGRATIONS, Store};
+
+    /// Pruning leaves one entry in the feed of a quiet shop, and the plan outlasts the quiet.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "needs PostgreSQL"]
+    async fn a_plan_for_a_feed_with_one_entry_uses_the_primary_key() {
+        let server = stanchion_testkit::Postgres::shared().await;
+        let database = server.empty_database().await;
+        let store = Store::connect(database.url()).await.unwrap();
+        store.migrate(&[MIGRATIONS]).await.unwrap();
+        let fill = "INSERT INTO stanchion_store.feed (topic, key, version, kind)
+            VALUES ('thing', 'a', 1, 'updated');
+            ANALYZE stanchion_store.feed";
+        database.psql(fill).await;
+        database.disable_sequential_scans().await;
+        let plan = database.plan(FIRST_PAGE, Plan::Generic).await;
+        assert!(plan.contains("feed_pkey"), "{plan}");
+    }
+}
