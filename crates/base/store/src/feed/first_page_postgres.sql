@@ -59,5 +59,7 @@ FROM (
     LEFT JOIN (SELECT * FROM stanchion_store.feed_pruned LIMIT 1) AS p ON true
     LEFT JOIN LATERAL (SELECT xid, seq, at FROM stanchion_store.feed ORDER BY xid DESC, seq DESC LIMIT 1) AS newest ON true
 ) AS now
-LEFT JOIN stanchion_store.feed_since($1::text::pg_snapshot, $4) AS f ON true
-ORDER BY f.seq
+-- The state gets the first row to itself. It is larger than an entry, and would otherwise be sorted
+-- and sent with each of them.
+FULL JOIN stanchion_store.feed_since($1::text::pg_snapshot, $4) AS f ON false
+ORDER BY f.seq NULLS FIRST

@@ -24,7 +24,7 @@ const LAST_COMMON: &str = include_str!("last_common_postgres.sql");
 const FIRST_SINCE: &str = "SELECT min(xid::text::bigint) FROM stanchion_store.feed WHERE at >= $1";
 const HAS_TIMELINE: &str = "SELECT stanchion_store.timeline() IS NOT NULL";
 
-/// State of the feed, which each row of the first page contains.
+/// State of the feed, which is the first row of the first page.
 struct State {
     incarnation: u64,
     instance: Uuid,
