@@ -24,7 +24,7 @@ const LAST_COMMON: &str = include_str!("last_common_postgres.sql");
 const FIRST_SINCE: &str = "SELECT min(xid::text::bigint) FROM stanchion_store.feed WHERE at >= $1";
 const HAS_TIMELINE: &str = "SELECT stanchion_store.timeline() IS NOT NULL";
 
-/// State of the feed, which each row of the first page contains.
+/// State of the feed, which is the first row of the first page.
 struct State {
     incarnation: u64,
     instance: Uuid,
@@ -322,4 +322,29 @@ fn entry(row: &PgRow) -> Result<Option<Entry>, StoreError> {
             kind: Kind::parse(&kind),
         },
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use stanchion_testkit::Plan;
+
+    use super::FIRST_PAGE;
+    use crate::{MIGRATIONS, Store};
+
+    /// Pruning leaves one entry in the feed of a quiet shop, and the plan outlasts the quiet.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "needs PostgreSQL"]
+    async fn a_plan_for_a_feed_with_one_entry_uses_the_primary_key() {
+        let server = stanchion_testkit::Postgres::shared().await;
+        let database = server.empty_database().await;
+        let store = Store::connect(database.url()).await.unwrap();
+        store.migrate(&[MIGRATIONS]).await.unwrap();
+        let fill = "INSERT INTO stanchion_store.feed (topic, key, version, kind)
+            VALUES ('thing', 'a', 1, 'updated');
+            ANALYZE stanchion_store.feed";
+        database.psql(fill).await;
+        database.disable_sequential_scans().await;
+        let plan = database.plan(FIRST_PAGE, Plan::Generic).await;
+        assert!(plan.contains("feed_pkey"), "{plan}");
+    }
 }
