@@ -283,8 +283,8 @@ async fn only_public_and_allowed_addresses_are_called() {
     let shop =
         Deployment::with_variables("media.allowed_networks = ['127.0.0.0/8']", variables).await;
     let own = format!("{}/demo/webhook", shop.base);
-    let others =
-        "http://0x7f.1/ http://[::ffff:10.0.0.1]/ http://169.254.169.254/ amqp://host?queue=q";
+    let others = "http://0x7f.1/ http://[::ffff:10.0.0.1]/ http://169.254.169.254/ amqp://host?queue=q \
+        http://localhost/ https://LocalHost.:8443/ http://erp.localhost/";
     for url in others.split(' ').chain([&*hook.url, &own]) {
         let (status, problem) = shop.call(Method::PUT, ERP, &input(url, "job.dead")).await;
         assert_eq!(
@@ -297,9 +297,29 @@ async fn only_public_and_allowed_addresses_are_called() {
     let (_, problem) = shop.call(Method::PUT, ERP, &wrong).await;
     assert_eq!(problem["errors"].as_array().unwrap().len(), 3, "{problem}");
 
-    // A name can point anywhere, so it is checked at each connection.
+    shop.put(ERP, input("http://hooks.invalid/", "product.*"))
+        .await;
+    let attempt = action(&shop, "test", Value::Null).await;
+    assert!(attempt["status"].is_null() && attempt["error"].is_string());
+    assert!(hook.requests().is_empty() && proxy.requests().is_empty());
+}
+
+/// Release 0.3 stored a webhook to `localhost` even if it could not be called.
+#[tokio::test]
+async fn a_server_starts_with_a_stored_name_and_checks_it_at_each_connection() {
+    let hook = Webhook::start().await;
+    let site = Site::on_sqlite().await;
+    let allowing = site
+        .serve()
+        .env("STANCHION_EVENTS__ALLOWED_NETWORKS", "127.0.0.1/32");
+    let earlier = Server::with_key(allowing).await;
     let by_name = hook.url.replace("127.0.0.1", "localhost");
-    shop.put(ERP, input(&by_name, "product.*")).await;
+    earlier.put(ERP, input(&by_name, "product.*")).await;
+    earlier.stop().await;
+
+    let shop = Server::with_key(site.serve()).await;
+    let attempt = action(&shop, "test", Value::Null).await;
+    assert_contains(&attempt["error"].to_string(), "events.allowed_networks");
     shop.product("A").await;
     let has_failed = |status: &Value| {
         status["last_error"]
@@ -307,12 +327,9 @@ async fn only_public_and_allowed_addresses_are_called() {
             .contains("events.allowed_networks")
     };
     shop.until(ERP, has_failed).await;
-    for url in [&*by_name, "http://hooks.invalid/"] {
-        shop.put(ERP, input(url, "product.*")).await;
-        let attempt = action(&shop, "test", Value::Null).await;
-        assert!(attempt["status"].is_null() && attempt["error"].is_string());
-    }
-    assert!(hook.requests().is_empty() && proxy.requests().is_empty());
+    assert!(hook.requests().is_empty());
+    // A change that keeps the URL does not check it.
+    shop.put(ERP, json!({"types": ["stock.out"]})).await;
 }
 
 #[tokio::test]
