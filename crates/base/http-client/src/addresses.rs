@@ -4,7 +4,7 @@
 //! name once is not enough, because its owner can point it elsewhere a moment later. So the check is the resolver of the client, and sees
 //! exactly the addresses that the client connects to.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, LazyLock};
 
 use ipnet::IpNet;
@@ -51,6 +51,17 @@ impl AddressPolicy {
             Ok(address) if !self.allows(address) => Err(Refused(self.setting)),
             _ => Ok(()),
         }
+    }
+
+    /// Checks a URL that is stored for later requests. Besides an address, it refuses `localhost` if loopback is not allowed, so that the
+    /// caller need not wait for the first request to find out.
+    pub fn check_in_advance(&self, url: &Url) -> Result<(), Refused> {
+        let allows_loopback =
+            self.allows(Ipv4Addr::LOCALHOST.into()) || self.allows(Ipv6Addr::LOCALHOST.into());
+        if !allows_loopback && url.host_str().is_some_and(crate::is_localhost) {
+            return Err(Refused(self.setting));
+        }
+        self.check(url)
     }
 
     fn allows(&self, address: IpAddr) -> bool {

@@ -63,11 +63,14 @@ fn is_local(host: &str) -> bool {
         Ok(IpAddr::V6(address)) => {
             address.is_unicast_link_local() || address.segments().starts_with(&[0xfd00, 0xec2])
         }
-        Err(_) => {
-            let top_level = host.trim_end_matches('.').rsplit('.').next();
-            top_level.is_some_and(|name| name.eq_ignore_ascii_case("localhost"))
-        }
+        Err(_) => is_localhost(host),
     }
+}
+
+/// Returns whether a name is `localhost` or below it. RFC 6761 reserves these names for loopback.
+fn is_localhost(host: &str) -> bool {
+    let top_level = host.trim_end_matches('.').rsplit('.').next();
+    top_level.is_some_and(|name| name.eq_ignore_ascii_case("localhost"))
 }
 
 #[cfg(test)]

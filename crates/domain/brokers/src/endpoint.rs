@@ -81,11 +81,11 @@ impl Endpoint {
         false
     }
 
-    /// Checks the address of a webhook if its URL contains one. The addresses of a name are checked at each connection.
+    /// Checks the host of a new webhook if it is an address or `localhost`. The addresses of a name are checked at each connection.
     pub fn check_address(&self, policy: &AddressPolicy) -> Result<(), BrokerError> {
         match &self.address {
             Address::Webhook(url) => policy
-                .check(url)
+                .check_in_advance(url)
                 .map_err(|refused| BrokerError::Config(refused.to_string())),
             #[cfg(any(feature = "amqp", feature = "kafka", feature = "sqs"))]
             _ => Ok(()),
@@ -101,9 +101,15 @@ impl Endpoint {
         settings: &Settings,
         policy: Option<&AddressPolicy>,
     ) -> Result<WebhookClient, BrokerError> {
-        policy.map_or(Ok(()), |policy| self.check_address(policy))?;
         match &self.address {
-            Address::Webhook(url) => WebhookClient::new(url, settings, policy),
+            Address::Webhook(url) => {
+                if let Some(policy) = policy {
+                    policy
+                        .check(url)
+                        .map_err(|refused| BrokerError::Config(refused.to_string()))?;
+                }
+                WebhookClient::new(url, settings, policy)
+            }
             #[cfg(any(feature = "amqp", feature = "kafka", feature = "sqs"))]
             _ => Err(BrokerError::Config(format!(
                 "`{}` needs the URL of a webhook",
