@@ -72,3 +72,21 @@ impl Api {
         document.to_pretty_json().unwrap_or_default() + "\n"
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Has the name of a schema that every document contains.
+    #[derive(utoipa::ToSchema)]
+    struct Problem;
+
+    #[test]
+    #[should_panic(expected = "two schemas have the name `Problem`")]
+    fn a_route_does_not_replace_a_schema() {
+        let mut api = Api::default();
+        api.routes
+            .push(Route::page("/", async || "").schema::<Problem>());
+        api.openapi();
+    }
+}

@@ -114,3 +114,21 @@ fn pascal_case(field: &str) -> String {
     }
     name
 }
+
+#[cfg(test)]
+mod tests {
+    use utoipa::PartialSchema as _;
+    use utoipa::openapi::schema::ObjectBuilder;
+
+    use super::*;
+
+    #[test]
+    #[should_panic(expected = "two schemas have the name `ShopTags`")]
+    fn the_name_of_a_collection_does_not_replace_a_schema() {
+        let shop = ObjectBuilder::new().property("tags", Vec::<String>::schema());
+        let mut schemas = Schemas::new();
+        schemas.insert("Shop".to_owned(), shop.build().into());
+        schemas.insert("ShopTags".to_owned(), String::schema());
+        wrap_optional_collections("Shop", &mut schemas);
+    }
+}
