@@ -1,6 +1,6 @@
 //! The routes of all modules, and their OpenAPI document.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use utoipa::openapi::extensions::ExtensionsBuilder;
@@ -39,20 +39,17 @@ impl Api {
         [ProblemKind::ALL, &self.problems].concat()
     }
 
-    /// Returns the names that two different schemas have. The document would describe one of them wrongly.
-    pub fn ambiguous_schemas(&self) -> BTreeSet<&str> {
-        let mut first = HashMap::new();
-        let schemas = self.routes.iter().flat_map(|route| &route.schemas);
-        let ambiguous =
-            schemas.filter(|(name, schema)| *first.entry(name).or_insert(schema) != schema);
-        ambiguous.map(|(name, _)| name.as_str()).collect()
-    }
-
     /// Returns the OpenAPI 3.1 document as JSON.
+    ///
+    /// # Panics
+    /// If two different schemas have the same name.
     pub fn openapi(self) -> String {
         let mut router = OpenApiRouter::with_openapi(describe::document());
         let mut repeatable = BTreeSet::new();
+        let mut schemas = Vec::new();
         for mut route in self.routes {
+            // The router would silently replace a schema with a later one of the same name.
+            schemas.extend(route.schemas);
             for (_, operation) in route.paths.paths.values_mut().flat_map(operations) {
                 describe::operation(operation, route.info.access, route.info.kind);
                 if route.info.is_repeatable {
@@ -60,10 +57,14 @@ impl Api {
                 }
             }
             if !route.paths.paths.is_empty() {
-                router = router.routes((route.schemas, route.paths, route.handler));
+                router = router.routes((Vec::new(), route.paths, route.handler));
             }
         }
         let mut document = router.into_openapi();
+        let components = document.components.get_or_insert_default();
+        for (name, schema) in schemas {
+            describe::add_schema(&mut components.schemas, &name, schema);
+        }
         // An operation cannot have a second extension, because `utoipa` would write the two in a random order.
         let repeatable: Vec<_> = repeatable.into_iter().collect();
         let extensions = ExtensionsBuilder::new().add("x-repeatable", repeatable);

@@ -4,11 +4,13 @@ mod generators;
 mod headers;
 mod problems;
 
+use std::collections::BTreeMap;
+
 use utoipa::OpenApi as _;
 use utoipa::openapi::extensions::ExtensionsBuilder;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
-use utoipa::openapi::{Components, InfoBuilder, License, OpenApi, Server};
+use utoipa::openapi::{Components, InfoBuilder, License, OpenApi, RefOr, Schema, Server};
 
 use crate::auth::Access;
 use crate::problem::{FieldProblem, ProblemKind, ProblemSchema};
@@ -17,6 +19,8 @@ use crate::route::RouteKind;
 pub(crate) use generators::adapt_to_generators;
 pub use headers::{IdempotencyKey, IfMatch, OptionalIfMatch};
 pub use problems::{ContentProblems, Responses, add_problem};
+
+type Schemas = BTreeMap<String, RefOr<Schema>>;
 
 const SCHEME: &str = "bearer";
 const DESCRIPTION: &str = "A product catalog. Errors have the media type `application/problem+json` (RFC 9457); their `type` is the URL of \
@@ -49,6 +53,15 @@ pub(crate) fn document() -> OpenApi {
         .get_or_insert_with(Components::new)
         .add_security_scheme(SCHEME, SecurityScheme::Http(scheme));
     document
+}
+
+/// Adds a schema. Panics if a different one has its name, because the document would describe one of them wrongly.
+pub(crate) fn add_schema(schemas: &mut Schemas, name: &str, schema: RefOr<Schema>) {
+    assert!(
+        schemas.get(name).is_none_or(|known| *known == schema),
+        "two schemas have the name `{name}`; rename one with `#[schema(as = …)]`"
+    );
+    schemas.insert(name.to_owned(), schema);
 }
 
 /// Adds the access of an operation, and the problems that every operation of its kind can return.

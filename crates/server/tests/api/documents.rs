@@ -33,15 +33,6 @@ fn the_document_is_the_one_in_the_repository() {
     );
 }
 
-#[test]
-fn no_two_schemas_have_the_same_name() {
-    assert_eq!(
-        api(None).ambiguous_schemas(),
-        BTreeSet::new(),
-        "use `#[schema(as = …)]`"
-    );
-}
-
 fn operations(document: &Value) -> Vec<(String, &Value)> {
     let paths = document["paths"].as_object().unwrap();
     let named = paths.iter().flat_map(|(path, item)| {

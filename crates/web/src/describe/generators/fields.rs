@@ -5,13 +5,13 @@
 //! the server rejects it on purpose: a shipment with `"lines": null` must not ship everything. But the generator also leaves a field unset
 //! if its schema is inside an `allOf`, which accepts exactly the same values.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 use utoipa::openapi::schema::{AdditionalProperties, AllOf, Type};
 use utoipa::openapi::{OpenApi, Ref, RefOr, Schema};
 
-type Schemas = BTreeMap<String, RefOr<Schema>>;
+use crate::describe::{Schemas, add_schema};
 
 /// Adapts the schemas of all request bodies and responses.
 pub(super) fn adapt(document: &mut OpenApi) {
@@ -70,7 +70,7 @@ fn wrap_optional_collections(name: &str, schemas: &mut Schemas) {
         // `openapi-python-client` takes anything but a reference in an `allOf` for an object, so the collection needs a name.
         if let RefOr::T(_) = schema {
             let collection = format!("{name}{}", pascal_case(field));
-            schemas.insert(collection.clone(), schema.clone());
+            add_schema(schemas, &collection, schema.clone());
             *schema = Ref::from_schema_name(collection).into();
         }
         wrapper.items.push(schema.clone());
