@@ -186,6 +186,7 @@ macro_rules! journeys {
 
 journeys! {
     the_overview_starts_with_what_a_merchant_must_act_on: on_empty_server("attention"),
+    the_api_reference_starts_with_products: on_empty_server("apiReference"),
     the_health_screen_shows_traffic_and_starts_drills: on_demo("health"),
     products_are_imported_found_illustrated_and_archived: on_empty_server("catalog"),
     an_edit_conflict_shows_both_versions_and_loses_no_input: on_empty_server("conflict"),
