@@ -15,14 +15,8 @@ use utoipa_swagger_ui::{Config, serve};
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; \
      img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-static CONFIG: LazyLock<Arc<Config<'static>>> = LazyLock::new(|| {
-    let config = Config::from("/openapi.json")
-        .validator_url("none")
-        // Swagger UI does not show the scopes of a bearer token, so readers need `x-access`.
-        .show_extensions(true)
-        .try_it_out_enabled(true);
-    Arc::new(config.query_config_enabled(false))
-});
+/// Replaces the start script of Swagger UI, because `Config` cannot set the order of the routes.
+const INITIALIZER: &[u8] = include_bytes!("docs.js");
 
 pub(crate) async fn index() -> Redirect {
     Redirect::permanent("/docs/index.html")
@@ -48,11 +42,14 @@ fn load(name: String) -> Result<Arc<StaticFile>, Problem> {
     if let Some(file) = files.get(&name) {
         return Ok(Arc::clone(file));
     }
-    let found = serve(&name, Arc::clone(&CONFIG)).map_err(|error| {
+    let found = serve(&name, Arc::new(Config::default())).map_err(|error| {
         tracing::error!(%error, name, "cannot render a documentation page");
         Problem::new(ProblemKind::INTERNAL)
     })?;
-    let file = found.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
+    let mut file = found.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
+    if name == "swagger-initializer.js" {
+        file.bytes = Cow::Borrowed(INITIALIZER);
+    }
     let bytes = match file.bytes {
         Cow::Borrowed(bytes) => Bytes::from_static(bytes),
         Cow::Owned(bytes) => Bytes::from(bytes),
