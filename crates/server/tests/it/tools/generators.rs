@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde_json::json;
-use stanchion_testkit::{Process, Running, assert_lacks, id_of, in_repository};
+use stanchion_testkit::{Process, Running, assert_contains, assert_lacks, id_of, in_repository};
 
 use crate::deployment::Deployment;
 use crate::site::Site;
@@ -75,7 +75,14 @@ impl Project {
         self.run(generator.args(options)).await;
     }
 
+    /// Gives the routes one more optional parameter, as a later release may, so that no Java source depends on their number.
     async fn build_java_client(&self, options: &[&str]) {
+        let list = r#""parameters": ["#;
+        let added = r#"{"name": "added_later", "in": "query", "schema": {"type": "string"}},"#;
+        let document = self.server.text("/openapi.json").await;
+        assert_contains(&document, list);
+        let document = document.replace(list, &format!("{list}{added}"));
+        self.server.site.write("openapi.json", document);
         self.generate("java", options).await;
         let maven = command("mvn --quiet --batch-mode compile dependency:copy-dependencies");
         self.run(maven).await;
