@@ -21,13 +21,13 @@ public class Shop {
         var tent = new ProductInput().sku("TENT-1").name("Tent").categories(List.of("camping")).status(ProductStatus.PRODUCT_STATUS_ACTIVE)
                 .regularPrice(14900L).currency("EUR")
                 .attributes(Map.of("sleeping places", 2, "kg", 2.5, "vented", true, "poles", List.of("long", 1)));
-        var created = catalog.createProductWithHttpInfo(tent, null, null);
+        var created = catalog.createProduct(tent).executeWithHttpInfo();
         var product = created.getData();
         var variant = product.getVariants().get(0);
         System.out.println("created " + variant.getSku());
 
         var patch = new ProductPatch().regularPrice(12900L).putAttributesItem("color", "moss");
-        var patched = catalog.updateProduct(product.getSlug(), created.getHeaders().get("etag").get(0), null, patch);
+        var patched = catalog.updateProduct(product.getSlug(), created.getHeaders().get("etag").get(0)).productPatch(patch).execute();
         var price = patched.getVariants().get(0).getPrice();
         System.out.println("patched " + price.getAmount() + " " + price.getCurrency());
 
@@ -35,15 +35,15 @@ public class Shop {
             System.out.println("listed " + list(catalog, categories).size());
         }
 
-        stock.adjustStock(variant.getSku(), new AdjustmentInput().delta(5L), null, null);
+        stock.adjustStock(variant.getSku(), new AdjustmentInput().delta(5L)).execute();
         var line = new Line().sku(variant.getSku()).quantity(2L);
-        var held = stock.createReservation(new ReservationInput().addLinesItem(line), null);
+        var held = stock.createReservation(new ReservationInput().addLinesItem(line)).execute();
         System.out.println("reserved " + held.getState());
-        System.out.println("sold " + stock.confirmReservation(held.getId(), null, null, null).getState());
-        System.out.println("shipped " + stock.fulfillReservation(held.getId(), "parcel-1", null, null).getState());
+        System.out.println("sold " + stock.confirmReservation(held.getId()).execute().getState());
+        System.out.println("shipped " + stock.fulfillReservation(held.getId(), "parcel-1").execute().getState());
     }
 
     private static List<ListedProduct> list(CatalogApi catalog, List<String> categories) throws ApiException {
-        return catalog.listProducts(null, null, null, null, null, categories, null, null, null).getItems();
+        return catalog.listProducts().category(categories).execute().getItems();
     }
 }

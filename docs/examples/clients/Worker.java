@@ -23,7 +23,7 @@ public class Worker {
                 .waitSeconds(20L).leaseSeconds(30L);
         while (true) {
             try {
-                var claimed = jobs.claimJobs("mail", claim).getJobs();
+                var claimed = jobs.claimJobs("mail", claim).execute().getJobs();
                 System.out.println("claimed " + claimed.size() + " jobs");
                 for (var job : claimed) {
                     run(jobs, job);
@@ -39,23 +39,23 @@ public class Worker {
     private static void run(JobsApi jobs, ClaimedJob job) throws ApiException {
         var failure = new FailInput().attempt(job.getAttempt()).lease(job.getLease());
         if (!job.getKind().equals("mail.welcome")) {
-            jobs.failJob(job.getId(), failure.reason(FailureReason.FAILURE_REASON_UNKNOWN_KIND));
+            jobs.failJob(job.getId(), failure.reason(FailureReason.FAILURE_REASON_UNKNOWN_KIND)).execute();
             return;
         }
         // A job that can outlast its lease must repeat this heartbeat from another thread.
         var heartbeat = new HeartbeatInput().attempt(job.getAttempt()).lease(job.getLease()).leaseSeconds(30L);
-        if (jobs.extendJobLease(job.getId(), heartbeat).getCancelRequested()) {
-            jobs.failJob(job.getId(), failure.reason(FailureReason.FAILURE_REASON_GIVEN_BACK));
+        if (jobs.extendJobLease(job.getId(), heartbeat).execute().getCancelRequested()) {
+            jobs.failJob(job.getId(), failure.reason(FailureReason.FAILURE_REASON_GIVEN_BACK)).execute();
             return;
         }
         Object result;
         try {
             result = welcome((Map<?, ?>) job.getArgs());
         } catch (RuntimeException error) {
-            jobs.failJob(job.getId(), failure.reason(FailureReason.FAILURE_REASON_ERROR).message(error.toString()));
+            jobs.failJob(job.getId(), failure.reason(FailureReason.FAILURE_REASON_ERROR).message(error.toString())).execute();
             return;
         }
-        jobs.completeJob(job.getId(), new CompleteInput().attempt(job.getAttempt()).lease(job.getLease()).result(result));
+        jobs.completeJob(job.getId(), new CompleteInput().attempt(job.getAttempt()).lease(job.getLease()).result(result)).execute();
     }
 
     private static Object welcome(Map<?, ?> arguments) {

@@ -199,7 +199,9 @@ async fn slow_the_java_client_changes_only_given_fields_and_accepts_additions() 
 #[ignore = "needs the client generators"]
 async fn slow_a_java_client_without_our_configuration_changes_only_given_fields() {
     let project = Project::new(UPDATE_SETTINGS).await;
-    project.build_java_client(&[]).await;
+    // This option changes only how the methods are called.
+    let builders = ["--additional-properties", "useSingleRequestParameter=true"];
+    project.build_java_client(&builders).await;
     project.check_updates(&[]).await;
 }
 

@@ -57,7 +57,7 @@ public class Updates {
     private static void catalog() throws Exception {
         var catalog = new CatalogApi(client);
         send("PUT", "/v1/shop", "{'currency': 'USD'}");
-        check("put_shop", "/v1/shop", () -> catalog.putShop(new ShopInput().currency("EUR")), "/currency");
+        check("put_shop", "/v1/shop", () -> catalog.putShop(new ShopInput().currency("EUR")).execute(), "/currency");
 
         send("POST", "/v1/products", "{'name': 'Peg', 'sku': 'PEG', 'regular_price': 100, 'status': 'active', 'stock': {'on_hand': 50}}");
         var product = send("POST", "/v1/products", """
@@ -67,56 +67,63 @@ public class Updates {
                                'attributes': {'kg': 2.5}, 'private_attributes': {'shelf': 7}}]}""");
         var variant = UUID.fromString(leaves(product).get("/variants/0/id"));
         var images = new ImagesApi(client);
-        var image = images.createImage("tent", "A tent", null, variant, null, new File(System.getenv("IMAGE"))).getImageId();
-        check("update_image", "/v1/images/" + image, () -> images.updateImage(image, null, new ImagePatch().alt("Green")), "/alt");
+        var image = images.createImage("tent").alt("A tent").variant(variant).body(new File(System.getenv("IMAGE"))).execute().getImageId();
+        check("update_image", "/v1/images/" + image,
+                () -> images.updateImage(image).imagePatch(new ImagePatch().alt("Green")).execute(), "/alt");
 
         var page = "/v1/products/tent";
-        check("put_product", page, () -> catalog.putProduct("tent", "*", new ProductPatch().name("Dome"), null), "/name");
+        check("put_product", page, () -> catalog.putProduct("tent", "*", new ProductPatch().name("Dome")).execute(), "/name");
         var patch = new ProductPatch().addVariantsItem(new VariantPatch().sku("TENT").cost(400L));
-        check("update_product", page, () -> catalog.updateProduct("tent", "*", null, patch), "/variants/0/cost");
-        check("put_variant", page, () -> catalog.putVariant(variant, "*", new VariantPatch().cost(500L), null), "/variants/0/cost");
-        check("update_variant", page, () -> catalog.updateVariant(variant, "*", null, new VariantPatch().cost(600L)), "/variants/0/cost");
+        check("update_product", page, () -> catalog.updateProduct("tent", "*").productPatch(patch).execute(), "/variants/0/cost");
+        check("put_variant", page, () -> catalog.putVariant(variant, "*", new VariantPatch().cost(500L)).execute(), "/variants/0/cost");
+        check("update_variant", page,
+                () -> catalog.updateVariant(variant, "*").variantPatch(new VariantPatch().cost(600L)).execute(), "/variants/0/cost");
 
         var category = "/v1/categories/camping?details=true";
         send("PUT", category, "{'description': 'Outdoors', 'rule': {'all': ['on_sale=true']}, 'featured': ['%s']}"
                 .formatted(leaves(product).get("/id")));
-        check("put_category", category, () -> catalog.putCategory("camping", new CategoryInput().name("Camp"), null), "/name");
-        check("update_category", category, () -> catalog.updateCategory("camping", null, new CategoryInput().name("Tents")), "/name");
+        check("put_category", category, () -> catalog.putCategory("camping", new CategoryInput().name("Camp")).execute(), "/name");
+        check("update_category", category,
+                () -> catalog.updateCategory("camping").categoryInput(new CategoryInput().name("Tents")).execute(), "/name");
 
         send("PUT", "/v1/markets/ch", "{'currency': 'CHF', 'status': 'public', 'rate': '0.94', 'follows_sales': true}");
-        check("put_market", "/v1/markets/ch", () -> catalog.putMarket("ch", new MarketInput().rate("0.95"), null, "*"), "/rate");
+        check("put_market", "/v1/markets/ch",
+                () -> catalog.putMarket("ch", new MarketInput().rate("0.95")).ifMatch("*").execute(), "/rate");
 
         send("PUT", "/v1/locales/fr", "{'status': 'public', 'labels': {'size': {'label': 'Taile', 'values': {'Small': 'Petit'}}}}");
         var labels = new LocaleInput().putLabelsItem("size", new LabelGroupChange().label("Taille"));
-        check("put_locale", "/v1/locales/fr", () -> catalog.putLocale("fr", labels, "*"), "/labels/size/label");
+        check("put_locale", "/v1/locales/fr", () -> catalog.putLocale("fr", labels).ifMatch("*").execute(), "/labels/size/label");
 
         send("PUT", "/v1/search/synonyms", "{'groups': [['tent', 'shelter']]}");
         var synonyms = new Synonyms().addGroupsItem(List.of("tent", "dome"));
-        check("put_synonyms", "/v1/search/synonyms", () -> catalog.putSynonyms(synonyms, null, null), "/groups/0/1");
+        check("put_synonyms", "/v1/search/synonyms", () -> catalog.putSynonyms(synonyms).execute(), "/groups/0/1");
     }
 
     private static void stock() throws Exception {
         var stock = new StockApi(client);
         var settings = new StockSettings().lowStock(3L);
-        check("put_stock_settings", "/v1/stock-settings", () -> stock.putStockSettings(settings), "/low_stock");
+        check("put_stock_settings", "/v1/stock-settings", () -> stock.putStockSettings(settings).execute(), "/low_stock");
         var reports = new ReportSettings().timeZone("Europe/Berlin");
-        check("put_report_settings", "/v1/reports/settings", () -> stock.putReportSettings(reports), "/time_zone");
+        check("put_report_settings", "/v1/reports/settings", () -> stock.putReportSettings(reports).execute(), "/time_zone");
 
         send("PUT", "/v1/locations/berlin", "{'name': 'Berlin', 'priority': 7, 'sellable': false}");
-        check("put_location", "/v1/locations/berlin", () -> stock.putLocation("berlin", new LocationInput().name("Mitte")), "/name");
+        check("put_location", "/v1/locations/berlin",
+                () -> stock.putLocation("berlin", new LocationInput().name("Mitte")).execute(), "/name");
 
         send("PATCH", "/v1/stock/PEG", "{'low_stock': 4}");
         var backorders = new StockPatch().backorderLimit(5L);
-        check("update_stock", "/v1/stock/PEG", () -> stock.updateStock("PEG", "*", backorders), "/backorder_limit", "/offerable");
+        check("update_stock", "/v1/stock/PEG",
+                () -> stock.updateStock("PEG").ifMatch("*").stockPatch(backorders).execute(), "/backorder_limit", "/offerable");
 
         var cart = send("POST", "/v1/reservations", "{'lines': [{'sku': 'PEG', 'quantity': 2}], 'locations': ['default']}");
         var id = UUID.fromString(leaves(cart).get("/id"));
         var extension = new ReservationPatch().ttlSeconds(7200L);
-        check("update_reservation", "/v1/reservations/" + id, () -> stock.updateReservation(id, null, "*", extension), "/expires_at");
+        check("update_reservation", "/v1/reservations/" + id,
+                () -> stock.updateReservation(id).ifMatch("*").reservationPatch(extension).execute(), "/expires_at");
 
         // Without `lines`, these apply to the whole order.
-        stock.confirmReservation(id, null, null, new ConfirmationInput());
-        var shipped = stock.fulfillReservation(id, "parcel-1", null, new FulfillmentInput().location("default"));
+        stock.confirmReservation(id).confirmationInput(new ConfirmationInput()).execute();
+        var shipped = stock.fulfillReservation(id, "parcel-1").fulfillmentInput(new FulfillmentInput().location("default")).execute();
         assertEquals("the order", "fulfilled", shipped.getState().getValue());
     }
 
@@ -127,16 +134,16 @@ public class Updates {
                 {'rate': {'tokens': 10, 'period_seconds': 1}, 'burst': 20, 'per': 'client', 'callers': 'anonymous',
                  'routes': ['GET /v1/search'], 'shadow': true}""");
         var rate = new Rate().tokens(10L).periodSeconds(1L);
-        check("put_limit", search, () -> limits.putLimit("search", new LimitInput().rate(rate).burst(30L), null), "/burst");
+        check("put_limit", search, () -> limits.putLimit("search", new LimitInput().rate(rate).burst(30L)).execute(), "/burst");
         var everywhere = new LimitInput().rate(rate).burst(30L).routes(List.of());
-        check("put_limit", search, () -> limits.putLimit("search", everywhere, null), "/routes/0");
+        check("put_limit", search, () -> limits.putLimit("search", everywhere).execute(), "/routes/0");
 
         send("PUT", "/v1/limits/mails", "{'rate': {'tokens': 10, 'period_seconds': 1}, 'burst': 20}");
         send("PUT", "/v1/limits/mails/override?key=vip", "{'rate': {'tokens': 10, 'period_seconds': 1}, 'burst': 40}");
         var override = new OverrideInput().rate(rate).burst(50L);
-        check("put_override", "/v1/limits/mails/overrides", () -> limits.putOverride("mails", "vip", override), "/items/0/burst");
+        check("put_override", "/v1/limits/mails/overrides", () -> limits.putOverride("mails", "vip", override).execute(), "/items/0/burst");
 
-        var decision = limits.checkLimits(new CheckInput().limit("mails").key("ada"), null, null).getLimitDecision();
+        var decision = limits.checkLimits(new CheckInput().limit("mails").key("ada")).execute().getLimitDecision();
         assertEquals("the checked limit", "mails", decision.getLimit());
     }
 
@@ -145,8 +152,9 @@ public class Updates {
         var erp = "/v1/webhooks/erp";
         send("PUT", erp, "{'url': 'http://127.0.0.1:9/', 'types': ['stock.out'], 'window': 3, 'headers': {'X-Api-Key': 'secret'}}");
         var types = List.of("stock.low");
-        check("put_webhook", erp, () -> events.putWebhook("erp", new WebhookInput().types(types)), "/types/0");
-        check("put_webhook", erp, () -> events.putWebhook("erp", new WebhookInput().types(types).headers(Map.of())), "/header_names/0");
+        check("put_webhook", erp, () -> events.putWebhook("erp", new WebhookInput().types(types)).execute(), "/types/0");
+        check("put_webhook", erp,
+                () -> events.putWebhook("erp", new WebhookInput().types(types).headers(Map.of())).execute(), "/header_names/0");
     }
 
     private static void jobs() throws Exception {
@@ -156,37 +164,38 @@ public class Updates {
                  'job': {'kind': 'report', 'queue': 'reports', 'args': {'pages': 2}, 'priority': 1, 'policy': {'max_attempts': 2}}}""");
         var report = new JobInput().kind("report").queue("reports");
         var schedule = new ScheduleDefinition().cron("0 4 1 1 *").job(report);
-        check("put_schedule", "/v1/schedules", () -> jobs.putSchedule("report", schedule), "/items/0/definition/cron");
+        check("put_schedule", "/v1/schedules", () -> jobs.putSchedule("report", schedule).execute(), "/items/0/definition/cron");
 
         // This client has the default timeout.
         var claim = new ClaimInput().worker("idle").waitSeconds(20L);
-        assertEquals("an idle claim", List.of(), jobs.claimJobs("reports", claim).getJobs());
+        assertEquals("an idle claim", List.of(), jobs.claimJobs("reports", claim).execute().getJobs());
 
-        var enqueued = jobs.enqueueJobs(new JobsInput().addJobsItem(report), null).getResults().get(0).getEnqueued();
-        var job = jobs.claimJobs("reports", claim).getJobs().get(0);
+        var enqueued = jobs.enqueueJobs(new JobsInput().addJobsItem(report)).execute().getResults().get(0).getEnqueued();
+        var job = jobs.claimJobs("reports", claim).execute().getJobs().get(0);
         var completion = new Completion().id(job.getId()).attempt(job.getAttempt()).lease(job.getLease());
-        var completed = jobs.completeJobs(new CompletionsInput().addJobsItem(completion)).getResults().get(0).getCompletedJob();
+        var completed = jobs.completeJobs(new CompletionsInput().addJobsItem(completion)).execute().getResults().get(0).getCompletedJob();
         assertEquals("the completed job", enqueued.getId(), completed.getId());
 
         // All fields of a rate are required, so there are none to keep.
         var rate = new QueueRate().rate(new JobRate().tokens(2).periodSeconds(1L)).burst(3);
-        assertEquals("the queue's burst", 3, jobs.putQueueRate("reports", rate).getBurst());
+        assertEquals("the queue's burst", 3, jobs.putQueueRate("reports", rate).execute().getBurst());
         System.out.println("put_queue_rate");
     }
 
     private static void operations() throws Exception {
         var invitation = send("POST", "/v1/people", "{'name': 'Ed', 'email': 'ed@shop.example', 'role': 'editor'}");
         var id = UUID.fromString(leaves(invitation).get("/person/id"));
-        check("update_person", "/v1/people/" + id, () -> new PeopleApi(client).updatePerson(id, new PersonPatch().name("Eddie")), "/name");
+        check("update_person", "/v1/people/" + id,
+                () -> new PeopleApi(client).updatePerson(id).personPatch(new PersonPatch().name("Eddie")).execute(), "/name");
 
-        var key = new KeysApi(client).createKey(new KeyInput().name("till").addScopesItem(Scope.SCOPE_STOCK_READ));
+        var key = new KeysApi(client).createKey(new KeyInput().name("till").addScopesItem(Scope.SCOPE_STOCK_READ)).execute();
         assertEquals("the new API key", "till", key.getName());
 
         // These two replace the whole setting, so they have no fields to keep.
         var overload = new OverloadApi(client);
-        overload.putSwitch("imports", new SwitchInput().enabled(false));
+        overload.putSwitch("imports", new SwitchInput().enabled(false)).execute();
         System.out.println("put_switch");
-        overload.putMitigation("quiet", new MitigationInput()._switch("webhooks").enabled(false).ttlSeconds(60).reason("test"), null);
+        overload.putMitigation("quiet", new MitigationInput()._switch("webhooks").enabled(false).ttlSeconds(60).reason("test")).execute();
         System.out.println("put_mitigation");
     }
 
