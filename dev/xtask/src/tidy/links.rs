@@ -93,7 +93,11 @@ mod tests {
 
     fn violations(text: &str) -> Vec<String> {
         let guide = "# The shop's `currency`\n```sh\n# comment\n```\n";
-        let files = [file("docs/a.md", guide), file("crates/b/RULES.md", text)];
+        let files = [
+            file("docs/a.md", guide),
+            file("docs/a.png", ""),
+            file("crates/b/RULES.md", text),
+        ];
         shown(&check(&files))
     }
 
@@ -102,13 +106,20 @@ mod tests {
         for text in [
             "[a](../../docs/a.md) and [b](./RULES.md)",
             "[a](../../docs/a.md#the-shops-currency)",
+            "![a](../../docs/a.png) in [b](../../docs/)",
             "## Top\n[a](#top)",
             "[a](https://example.com/a.md) and [b](store::Statement)",
             "```text\n[a](missing.md)\n```",
         ] {
             assert!(violations(text).is_empty(), "{text}");
         }
-        for link in ["a.md", "../../docs/a.md#comment", "#top"] {
+        for link in [
+            "a.md",
+            "../../docs/a.md#comment",
+            "#top",
+            "../../docs/a.svg",
+            "../../doc",
+        ] {
             let expected = format!("crates/b/RULES.md:2: `{link}` leads to no file or heading");
             assert_eq!(violations(&format!("\nSee [a]({link}).")), [expected]);
         }
