@@ -18,11 +18,12 @@ use crate::metadata::Metadata;
 use crate::shell;
 use crate::violation::Violation;
 
-/// A text file of the repository.
+/// A file of the repository.
 #[derive(Debug)]
 struct File {
     /// Path relative to the root directory, with `/`.
     path: String,
+    /// Empty unless the file is UTF-8.
     text: String,
 }
 
@@ -59,7 +60,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Reads all UTF-8 files that git tracks, and new ones that it does not ignore.
+/// Reads all files that git tracks, and new ones that it does not ignore.
 fn files() -> anyhow::Result<Vec<File>> {
     let list = shell::git(&[
         "ls-files",
@@ -76,10 +77,9 @@ fn files() -> anyhow::Result<Vec<File>> {
             continue;
         }
         let bytes = std::fs::read(&full).with_context(|| path.to_owned())?;
-        if let Ok(text) = String::from_utf8(bytes) {
-            let path = path.to_owned();
-            files.push(File { path, text });
-        }
+        let path = path.to_owned();
+        let text = String::from_utf8(bytes).unwrap_or_default();
+        files.push(File { path, text });
     }
     Ok(files)
 }

@@ -1,4 +1,6 @@
-//! Links between Markdown files lead to a file and a heading that exist. `cargo xtask book` checks the handbook's other links.
+//! Links in Markdown files lead to a file and a heading that exist. `cargo xtask book` also checks that those of the handbook stay inside it.
+
+use std::path::Path;
 
 use super::File;
 use crate::violation::Violation;
@@ -48,11 +50,13 @@ fn is_broken(link: &str, source: &File, files: &[File]) -> bool {
     let (name, anchor) = link.split_once('#').unwrap_or((link, ""));
     let target = if name.is_empty() {
         Some(source)
-    } else if name.rsplit('.').next() == Some("md") {
+    } else if name.contains(['.', '/']) {
         let path = resolve(&source.path, name);
-        files.iter().find(|file| file.path == path)
+        files
+            .iter()
+            .find(|file| Path::new(&file.path).starts_with(&path))
     } else {
-        // An image, an example or a Rust item.
+        // A Rust item.
         return false;
     };
     target.is_none_or(|file| !anchor.is_empty() && !has_heading(&file.text, anchor))
