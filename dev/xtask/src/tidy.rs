@@ -3,6 +3,7 @@
 mod checklist;
 mod commands;
 mod features;
+mod figures;
 mod layers;
 mod links;
 mod modules;
@@ -44,6 +45,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("targets", targets::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
         ("links", links::check(&files)),
+        ("figures", figures::check(&files)),
         ("checklist", checklist::check(&files)),
     ];
     let mut output = std::io::stdout().lock();
