@@ -3,6 +3,7 @@
 mod checklist;
 mod commands;
 mod features;
+mod figures;
 mod layers;
 mod links;
 mod modules;
@@ -18,11 +19,12 @@ use crate::metadata::Metadata;
 use crate::shell;
 use crate::violation::Violation;
 
-/// A text file of the repository.
+/// A file of the repository.
 #[derive(Debug)]
 struct File {
     /// Path relative to the root directory, with `/`.
     path: String,
+    /// Empty unless the file is UTF-8.
     text: String,
 }
 
@@ -43,6 +45,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("targets", targets::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
         ("links", links::check(&files)),
+        ("figures", figures::check(&files)),
         ("checklist", checklist::check(&files)),
     ];
     let mut output = std::io::stdout().lock();
@@ -59,7 +62,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Reads all UTF-8 files that git tracks, and new ones that it does not ignore.
+/// Reads all files that git tracks, and new ones that it does not ignore.
 fn files() -> anyhow::Result<Vec<File>> {
     let list = shell::git(&[
         "ls-files",
@@ -76,10 +79,9 @@ fn files() -> anyhow::Result<Vec<File>> {
             continue;
         }
         let bytes = std::fs::read(&full).with_context(|| path.to_owned())?;
-        if let Ok(text) = String::from_utf8(bytes) {
-            let path = path.to_owned();
-            files.push(File { path, text });
-        }
+        let path = path.to_owned();
+        let text = String::from_utf8(bytes).unwrap_or_default();
+        files.push(File { path, text });
     }
     Ok(files)
 }

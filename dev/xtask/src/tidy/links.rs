@@ -1,4 +1,6 @@
-//! Links between Markdown files lead to a file and a heading that exist. `cargo xtask book` checks the handbook's other links.
+//! Links in Markdown files lead to a file and a heading that exist. `cargo xtask book` also checks that those of the handbook stay inside it.
+
+use std::path::Path;
 
 use super::File;
 use crate::violation::Violation;
@@ -48,11 +50,13 @@ fn is_broken(link: &str, source: &File, files: &[File]) -> bool {
     let (name, anchor) = link.split_once('#').unwrap_or((link, ""));
     let target = if name.is_empty() {
         Some(source)
-    } else if name.rsplit('.').next() == Some("md") {
+    } else if name.contains(['.', '/']) {
         let path = resolve(&source.path, name);
-        files.iter().find(|file| file.path == path)
+        files
+            .iter()
+            .find(|file| Path::new(&file.path).starts_with(&path))
     } else {
-        // An image, an example or a Rust item.
+        // A Rust item.
         return false;
     };
     target.is_none_or(|file| !anchor.is_empty() && !has_heading(&file.text, anchor))
@@ -93,7 +97,11 @@ mod tests {
 
     fn violations(text: &str) -> Vec<String> {
         let guide = "# The shop's `currency`\n```sh\n# comment\n```\n";
-        let files = [file("docs/a.md", guide), file("crates/b/RULES.md", text)];
+        let files = [
+            file("docs/a.md", guide),
+            file("docs/a.png", ""),
+            file("crates/b/RULES.md", text),
+        ];
         shown(&check(&files))
     }
 
@@ -102,13 +110,20 @@ mod tests {
         for text in [
             "[a](../../docs/a.md) and [b](./RULES.md)",
             "[a](../../docs/a.md#the-shops-currency)",
+            "![a](../../docs/a.png) in [b](../../docs/)",
             "## Top\n[a](#top)",
             "[a](https://example.com/a.md) and [b](store::Statement)",
             "```text\n[a](missing.md)\n```",
         ] {
             assert!(violations(text).is_empty(), "{text}");
         }
-        for link in ["a.md", "../../docs/a.md#comment", "#top"] {
+        for link in [
+            "a.md",
+            "../../docs/a.md#comment",
+            "#top",
+            "../../docs/a.svg",
+            "../../doc",
+        ] {
             let expected = format!("crates/b/RULES.md:2: `{link}` leads to no file or heading");
             assert_eq!(violations(&format!("\nSee [a]({link}).")), [expected]);
         }
