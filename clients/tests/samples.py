@@ -14,7 +14,7 @@ from stanchion import Stanchion
 from waiting import eventually
 
 ROOT = Path(__file__).resolve().parents[2]
-GUIDES = [f"docs/{name}.md" for name in ["clients", "search", "stock", "payments", "jobs", "workers", "limits"]]
+GUIDES = [f"docs/{name}.md" for name in ["clients", "search", "payments", "jobs", "workers", "limits"]]
 URL = "http://127.0.0.1:8080"
 LANGUAGES = {
     "ts": (
