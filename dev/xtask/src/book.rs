@@ -1,4 +1,4 @@
-//! `cargo xtask book`: builds the handbook with mdBook, and checks the links and anchors of its HTML.
+//! `cargo xtask book`: builds the handbook with mdBook, adds `llms.txt`, and checks the links and anchors of its HTML.
 
 use std::fs;
 use std::path::Path;
@@ -13,6 +13,14 @@ use crate::test::conda_tool;
 const MDBOOK: &str = "0.5.*";
 /// Pages that mdBook adds. The first has links to the root of a site, and the second repeats all chapters.
 const SKIPPED: [&str; 2] = ["404.html", "print.html"];
+/// Start of `llms.txt`, up to the first page.
+const LLMS_HEADER: &str = "\
+# Stanchion
+
+> A product catalog and inventory backend for online shops.
+
+## Get started
+";
 
 pub(crate) fn run() -> anyhow::Result<()> {
     let target = Metadata::load()?.target_directory;
@@ -20,9 +28,28 @@ pub(crate) fn run() -> anyhow::Result<()> {
     let mut mdbook = conda_tool("mdbook", MDBOOK, &target.join("tools"))?;
     mdbook.arg("build").arg(shell::root().join("docs"));
     shell::run(mdbook.arg("--dest-dir").arg(&book))?;
+    let summary = fs::read_to_string(shell::root().join("docs/SUMMARY.md"))?;
+    fs::write(book.join("llms.txt"), llms_txt(&summary))?;
     let broken = broken_links(&book.canonicalize()?, &book)?;
     ensure!(broken.is_empty(), "broken links:\n{}", broken.join("\n"));
     Ok(())
+}
+
+/// Converts the table of contents to an index for language models, in the format of <https://llmstxt.org>.
+fn llms_txt(summary: &str) -> String {
+    let mut text = LLMS_HEADER.to_owned();
+    for line in summary.lines().skip(1) {
+        let line = line
+            .trim_start_matches([' ', '-'])
+            .replace(".md)", ".html)");
+        let prefix = match line.chars().next() {
+            Some('#') => "#",
+            Some('[') => "- ",
+            _ => "",
+        };
+        text.extend([prefix, line.as_str(), "\n"]);
+    }
+    text
 }
 
 /// Returns the links of all pages below `directory` that lead to no file or anchor of the `book`. External links are not checked.
@@ -60,6 +87,13 @@ fn exists(book: &Path, page: &Path, link: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn llms_txt_lists_every_page_under_its_part() {
+        let summary = "# Summary\n\n[A](a.md)\n\n# Part\n\n- [B](b.md)\n  - [C](c/d.md)\n";
+        let pages = "\n- [A](a.html)\n\n## Part\n\n- [B](b.html)\n- [C](c/d.html)\n";
+        assert_eq!(llms_txt(summary), format!("{LLMS_HEADER}{pages}"));
+    }
 
     #[test]
     fn a_link_needs_its_file_and_its_anchor_inside_the_book() {
