@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use stanchion_kernel::Timestamp;
 use stanchion_testkit::{
     Process, Running, Server, TempDir, eventually, free_address, free_port, http_client,
+    server_binary,
 };
 
 const DEADLINE: Duration = Duration::from_mins(4);
@@ -45,7 +46,7 @@ impl Demo {
             .args([
                 "-c",
                 &line.replacen("stanchion", "exec \"$0\"", 1),
-                env!("CARGO_BIN_EXE_stanchion"),
+                server_binary(env!("CARGO_BIN_EXE_stanchion")),
             ])
             .cwd(self.directory.path())
             .envs([

@@ -54,7 +54,7 @@ pub use proxy::{Direction, Proxy};
 pub use redis::{Redis, RedisCluster, RedisOptions, Sentinels, SentinelsOptions};
 pub use repository::in_repository;
 pub use responses::{Fetch, Pending, id_of, problem};
-pub use server::Server;
+pub use server::{Server, server_binary};
 pub use size::small_or_large;
 pub use sqlite::SqliteFile;
 pub use stanchion_kernel::{Clock, ManualClock};

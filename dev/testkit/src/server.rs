@@ -1,4 +1,5 @@
 use std::ops::Deref;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -7,6 +8,15 @@ use crate::{ApiClient, Process, Running};
 
 /// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once on two busy cores.
 const DEADLINE: Duration = Duration::from_mins(4);
+
+/// Returns the path of the `stanchion` binary to test: the one in `STANCHION_TEST_BINARY`, or else `built`, which Cargo has built.
+///
+/// `cargo xtask test --binary` sets the variable, to test the file of a release.
+pub fn server_binary(built: &'static str) -> &'static str {
+    static GIVEN: LazyLock<Option<String>> =
+        LazyLock::new(|| std::env::var("STANCHION_TEST_BINARY").ok());
+    GIVEN.as_deref().unwrap_or(built)
+}
 
 /// A running `stanchion serve`. It is killed when this value is dropped.
 ///

@@ -1,6 +1,6 @@
 use stanchion_testkit::{assert_contains, assert_lacks};
 
-use crate::process::{Arguments as _, assert_exit, fail, succeed};
+use crate::process::{Arguments as _, assert_exit, binary_path, fail, succeed};
 use crate::site::Site;
 
 #[tokio::test]
@@ -39,8 +39,8 @@ async fn a_development_build_says_so_and_names_the_command_for_speed() {
     let note = "development, several times slower than `cargo build --release`";
     let site = Site::new();
     let version = site.succeed(&["--version"]).await;
-    // Cargo puts the binary into a directory that is named after the profile.
-    if env!("CARGO_BIN_EXE_stanchion").ends_with("/release/stanchion") {
+    // Cargo puts a development build into the directory `debug`.
+    if !binary_path().ends_with("/debug/stanchion") {
         assert!(!version.contains(note), "{version}");
         return;
     }

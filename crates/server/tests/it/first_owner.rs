@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use stanchion_testkit::{Fetch as _, Process, assert_contains, assert_lacks};
 use stanchion_web::Secret;
 
-use crate::process::{Arguments as _, configured, new_key};
+use crate::process::{Arguments as _, binary_path, configured, new_key};
 use crate::server::{Server, status};
 use crate::site::Site;
 
@@ -23,7 +23,7 @@ pub(crate) fn in_a_terminal(site: &Site) -> Process {
         r#"exec setpriv --pdeathsig KILL "$BINARY" serve --listen 127.0.0.1:0 2>>server.log"#;
     let process = configured(Process::new("script"), site.path())
         .args(["--quiet", "--flush", "--command", command, "/dev/null"])
-        .env("BINARY", env!("CARGO_BIN_EXE_stanchion"));
+        .env("BINARY", binary_path());
     if site.is_sqlite() {
         process
     } else {

@@ -1,6 +1,6 @@
 use stanchion_testkit::{Process, TempDir, assert_contains, data, small_or_large};
 
-use crate::process::{fail, finish, import, stanchion, succeed};
+use crate::process::{binary_path, fail, finish, import, stanchion, succeed};
 use crate::site::Site;
 
 const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","categories":["camping"],"regular_price":1,"currency":"EUR","attributes":{},"status":"active"}"#;
@@ -168,7 +168,7 @@ async fn a_failed_export_keeps_the_previous_one() {
 
     // Without the signal, a write beyond the limit is an error.
     let script = r#"trap '' XFSZ; ulimit -f 200; exec "$@""#;
-    let limited = Process::new("sh").args(["-c", script, "sh", env!("CARGO_BIN_EXE_stanchion")]);
+    let limited = Process::new("sh").args(["-c", script, "sh", binary_path()]);
     let limited = limited.cwd(directory.path()).args(export);
     let complaint = fail(limited.env("STANCHION_DATABASE__URL", "sqlite:shop.db")).await;
     assert_contains(&complaint, "cannot write");

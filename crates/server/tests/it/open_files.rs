@@ -6,14 +6,14 @@ use stanchion_testkit::Process;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use crate::process::{Arguments as _, DEADLINE, configured};
+use crate::process::{Arguments as _, DEADLINE, binary_path, configured};
 use crate::server::Server;
 use crate::site::Site;
 
 /// Starts a server after this `ulimit` command.
 async fn start(directory: &Path, ulimit: &str) -> Server {
     let script = format!(r#"{ulimit} && exec "$0" "$@""#);
-    let process = Process::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_stanchion")]);
+    let process = Process::new("sh").args(["-c", &script, binary_path()]);
     let process = configured(process, directory).serving();
     Server::start(process).await
 }

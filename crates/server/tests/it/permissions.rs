@@ -9,7 +9,7 @@ use rustix::process::geteuid;
 use serde_json::Value;
 use stanchion_testkit::{Fetch as _, Process};
 
-use crate::process::{Arguments as _, fail, succeed};
+use crate::process::{Arguments as _, binary_path, fail, succeed};
 use crate::server::{Server, photo};
 use crate::site::Site;
 
@@ -19,7 +19,7 @@ fn set_mode(path: &Path, mode: u32) {
 
 /// The binary as a user who cannot write a read-only file. The root user loses the capability to do so.
 pub(crate) fn with_permissions(directory: &Path) -> Process {
-    let binary = env!("CARGO_BIN_EXE_stanchion");
+    let binary = binary_path();
     let process = if geteuid().is_root() {
         Process::new("setpriv").args(["--bounding-set=-dac_override", binary])
     } else {

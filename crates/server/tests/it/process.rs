@@ -4,17 +4,24 @@ use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use stanchion_testkit::{GENEROUS_TIMEOUTS, Process, Running, Server, small_or_large};
+use stanchion_testkit::{
+    GENEROUS_TIMEOUTS, Process, Running, Server, server_binary, small_or_large,
+};
 
 /// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once on two busy cores.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(240);
 
 const MAX_CONNECTIONS: &str = "STANCHION_DATABASE__MAX_CONNECTIONS";
 
+/// Path of the binary under test.
+pub(crate) fn binary_path() -> &'static str {
+    server_binary(env!("CARGO_BIN_EXE_stanchion"))
+}
+
 /// The binary with the SQLite database `shop.db` in `directory`, with generous timeouts, and without rate limits or a delay of its
 /// shutdown.
 pub(crate) fn stanchion(directory: &Path) -> Process {
-    configured(Process::new(env!("CARGO_BIN_EXE_stanchion")), directory)
+    configured(Process::new(binary_path()), directory)
 }
 
 /// Adds the settings of [`stanchion`] to a process that starts the binary.

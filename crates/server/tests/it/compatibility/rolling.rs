@@ -17,8 +17,8 @@ use tokio::sync::{RwLock, RwLockReadGuard};
 use self::new_features::NewFeatures;
 use super::release::Release;
 use super::script::Variables;
-use super::shop::{SampleShop, THIS_BUILD, serve, stop};
-use crate::process::{DEADLINE, succeed};
+use super::shop::{SampleShop, serve, stop};
+use crate::process::{DEADLINE, binary_path, succeed};
 use crate::server::Server;
 use crate::site::Site;
 
@@ -91,7 +91,7 @@ fn binaries() -> [PathBuf; 2] {
     let given = |name: &str| std::env::var_os(name).map(in_repository);
     [
         given("STANCHION_OLD_BINARY").unwrap_or_else(|| Release::previous().build()),
-        given("STANCHION_NEW_BINARY").unwrap_or_else(|| PathBuf::from(THIS_BUILD)),
+        given("STANCHION_NEW_BINARY").unwrap_or_else(|| PathBuf::from(binary_path())),
     ]
 }
 

@@ -9,11 +9,9 @@ use stanchion_testkit::{Process, in_repository};
 
 use super::receiver;
 use super::script::{self, Variables};
-use crate::process::{Arguments as _, configured, new_key, succeed};
+use crate::process::{Arguments as _, binary_path, configured, new_key, succeed};
 use crate::server::Server;
 use crate::site::Site;
-
-pub(super) const THIS_BUILD: &str = env!("CARGO_BIN_EXE_stanchion");
 
 pub(super) struct SampleShop {
     pub(super) site: Site,
@@ -37,7 +35,7 @@ impl SampleShop {
 
     /// Returns the shop with the binary and the scripts of this commit.
     pub(super) async fn current(site: Site) -> Self {
-        Self::new(site, Path::new(THIS_BUILD), current_scripts()).await
+        Self::new(site, Path::new(binary_path()), current_scripts()).await
     }
 
     pub(super) fn database(&self) -> &'static str {

@@ -6,8 +6,8 @@ use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use stanchion_testkit::small_or_large;
 
 use super::release::{RecordedShop, Release, THIS_VERSION};
-use super::shop::{SampleShop, THIS_BUILD, copy, read_text, serve, stop};
-use crate::process::succeed;
+use super::shop::{SampleShop, copy, read_text, serve, stop};
+use crate::process::{binary_path, succeed};
 use crate::site::Site;
 
 #[tokio::test]
@@ -104,7 +104,7 @@ async fn restore(site: Site, release: &Release, source: &str) {
 /// Returns a shop with the binary of this commit, but the configuration and the requests of the release.
 async fn open(site: Site, release: &Release) -> SampleShop {
     eprintln!("release {}", release.version);
-    SampleShop::new(site, Path::new(THIS_BUILD), release.path("")).await
+    SampleShop::new(site, Path::new(binary_path()), release.path("")).await
 }
 
 /// The state of the change feed, which decides whether a webhook gets its waiting events or `feed.gap`.

@@ -12,13 +12,13 @@ use super::samples::{
     animated_webp, gif, interlaced_png, jpeg, jpeg_of, jpeg_with, png, png_by_hand, scene,
     transparent_webp, webp, zlib,
 };
-use crate::process::{DEADLINE, fail, succeed};
+use crate::process::{DEADLINE, binary_path, fail, succeed};
 
 /// Signal for a process that exceeds its limit of CPU time.
 const SIGXCPU: i32 = 24;
 
 fn renderer(directory: &TempDir, request: &Value) -> Process {
-    let process = Process::new(env!("CARGO_BIN_EXE_stanchion")).arg("render");
+    let process = Process::new(binary_path()).arg("render");
     let process = process.cwd(directory.path());
     process.input(request.to_string().as_bytes())
 }

@@ -5,6 +5,7 @@ use std::process::Command;
 use stanchion_testkit::{Postgres, in_repository};
 
 use super::run;
+use crate::process::binary_path;
 use crate::server::Server;
 use crate::site::Site;
 
@@ -44,7 +45,7 @@ async fn the_python_package_passes_its_scenarios() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Node.js and Python"]
 async fn slow_the_packages_work_inside_web_applications() {
-    let variables = [("STANCHION_BINARY", env!("CARGO_BIN_EXE_stanchion"))];
+    let variables = [("STANCHION_BINARY", binary_path())];
     assert_passes_its_scenarios("web", &variables).await;
 }
 

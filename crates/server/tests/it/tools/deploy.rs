@@ -13,13 +13,12 @@ use stanchion_testkit::{
 use super::haproxy::configuration;
 use super::run;
 use crate::alerts::read;
-use crate::process::{DEADLINE, succeed, terminate};
+use crate::process::{DEADLINE, binary_path, succeed, terminate};
 use crate::server::{Server, status};
 use crate::site::Site;
 
 const KUBERNETES: &str = "deploy/kubernetes/stanchion.yaml";
 const SYSTEMD: &str = "deploy/systemd/stanchion.service";
-const BINARY: &str = env!("CARGO_BIN_EXE_stanchion");
 /// Time of a stopping server outside of its delay and its drain timeout.
 const MARGIN: Duration = Duration::from_secs(5);
 
@@ -61,7 +60,7 @@ fn systemd_accepts_the_units() {
     ] {
         // The binary in a unit must exist.
         let unit = read(&format!("deploy/systemd/{name}"));
-        let unit = unit.replace("/usr/local/bin/stanchion", BINARY);
+        let unit = unit.replace("/usr/local/bin/stanchion", binary_path());
         let command = ["systemd-analyze", "verify", "--man=no"];
         accepts(&command, name, &unit, wrong);
     }
@@ -127,12 +126,12 @@ fn process(container: &Value, site: &Site) -> Process {
             text.replace("/tmp/", &format!("{directory}/"))
                 .replace(secrets.expect("a mount of the secrets"), &directory)
                 .replace("s3://", &format!("file:{directory}/"))
-                .replace("/usr/local/bin/stanchion", BINARY)
+                .replace("/usr/local/bin/stanchion", binary_path())
         }
     };
     let arguments = container["args"].as_array().expect("arguments").iter();
     let variables = variables(container).into_iter();
-    Process::new(container["command"][0].as_str().unwrap_or(BINARY))
+    Process::new(container["command"][0].as_str().unwrap_or(binary_path()))
         .cwd(site.path().join("root"))
         .args(arguments.map(|argument| local(argument.as_str().expect("a string"))))
         .envs(variables.map(|(name, value)| (name, local(&value))))

@@ -5,7 +5,7 @@ use stanchion_testkit::{Process, assert_contains};
 
 use crate::alerts::read;
 use crate::dashboard::metrics_of_expressions;
-use crate::process::succeed;
+use crate::process::{binary_path, succeed};
 use crate::server::{Server, status};
 use crate::site::Site;
 
@@ -25,7 +25,7 @@ async fn the_commands_of_the_p95_chapter_find_a_trace_and_repair_the_incident() 
     // At this level every request is logged, so the test does not need a slow one.
     let process = process.env("STANCHION_TELEMETRY__LEVEL", "info,stanchion_web=debug");
     let server = Server::with_key(process).await;
-    let binaries = env!("CARGO_BIN_EXE_stanchion").trim_end_matches("stanchion");
+    let binaries = binary_path().trim_end_matches("stanchion");
     let path = format!("{binaries}:{}", std::env::var("PATH").expect("a path"));
     let shell = |script: &str| {
         let bash = Process::new("bash").args(["-euo", "pipefail", "-c", script]);

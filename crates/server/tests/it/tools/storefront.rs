@@ -3,7 +3,7 @@
 use stanchion_testkit::{GENEROUS_TIMEOUTS, Process, TempDir, free_port, in_repository};
 
 use super::backdate_variants;
-use crate::process::{DEADLINE, new_key, stanchion};
+use crate::process::{DEADLINE, binary_path, new_key, stanchion};
 use crate::server::{Server, serve};
 
 /// The scopes that the example's README and the tutorial ask for.
@@ -25,7 +25,7 @@ async fn the_storefront_follows_the_catalog_and_sells_the_last_unit_once() {
         .envs(std::env::vars_os())
         .env("NODE_PATH", packages)
         .envs(GENEROUS_TIMEOUTS)
-        .env("STANCHION_BINARY", env!("CARGO_BIN_EXE_stanchion"))
+        .env("STANCHION_BINARY", binary_path())
         .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
         .env("STANCHION_URL", &server.base)
         .env("ADMIN_KEY", key)

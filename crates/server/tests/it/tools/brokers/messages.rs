@@ -11,7 +11,7 @@ use stanchion_testkit::{
 use super::node;
 use crate::alerts::read;
 use crate::deployment::Deployment;
-use crate::process::{DEADLINE, fail, succeed};
+use crate::process::{DEADLINE, binary_path, fail, succeed};
 
 const CONNECTED: &str = "a source is connected";
 const JOB_FORMAT: &str = "format = 'job'\nkinds = ['mail.send']";
@@ -119,7 +119,7 @@ async fn the_walk_in_the_handbook_leads_from_a_message_to_an_image() {
     let directory = TempDir::new().expect("a directory");
     let root = directory.path();
     std::os::unix::fs::symlink(in_repository("docs"), root.join("docs")).expect("a link");
-    let binaries = env!("CARGO_BIN_EXE_stanchion").trim_end_matches("stanchion");
+    let binaries = binary_path().trim_end_matches("stanchion");
     let path = format!("{binaries}:{}", std::env::var("PATH").expect("a path"));
     let shell = |script: &str| {
         let bash = Process::new("bash").args(["-euo", "pipefail", "-c", script]);
