@@ -36,6 +36,28 @@ jobs:
       - uses: actions/upload-artifact@v6
         with: {name: "archive-${{ matrix.runner }}", path: target/artifacts, if-no-files-found: error}
 
+  # BOLT rewrites the binary for x86-64, and no two builds give the same result. So the tests run against the file that is published.
+  test-dist:
+    needs: archive
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    # The same environment as in checks.yml.
+    container:
+      image: mambaorg/micromamba:2-debian12-slim
+      options: --user root --init --shm-size 1g
+    steps:
+      - run: apt-get update && apt-get install --yes --no-install-recommends build-essential ca-certificates curl git procps python3-venv
+      - uses: actions/checkout@v5
+        with: {persist-credentials: false}
+      - run: git config --system safe.directory "$PWD"
+      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: actions/setup-node@v5
+        with: {node-version: 20}
+      - uses: actions/download-artifact@v7
+        with: {name: archive-ubuntu-24.04, path: target/artifacts}
+      - run: .ci/release test-dist
+        env: {CARGO_TARGET_DIR: target}
+
   image:
     needs: archive
     strategy:
@@ -92,7 +114,7 @@ jobs:
 
   # The only job that can write. It compiles and starts nothing.
   publish:
-    needs: [checks, archive, image, packages, clients]
+    needs: [checks, archive, test-dist, image, packages, clients]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:

@@ -1,9 +1,11 @@
 //! `cargo xtask dist`: builds the release archive for this machine and its bill of materials, in `target/artifacts`.
 
 mod archive;
+mod bolt;
 mod closure;
 mod licenses;
 mod sbom;
+mod training;
 
 use std::fs;
 use std::io::Write as _;
@@ -13,12 +15,29 @@ use std::process::Command;
 use anyhow::Context as _;
 
 use self::archive::Entry;
+pub(crate) use self::bolt::NEEDS as BOLT;
 use crate::metadata::Metadata;
 use crate::shell::{self, git};
-use crate::test::ASSEMBLER;
+use crate::test::{ASSEMBLER, SharedPostgres};
 
 const PACKAGE: &str = "stanchion";
 const FEATURES: &str = "full";
+/// Options of `strip` and `objcopy` that remove the labels of exception tables and constants.
+const STRIP_LABELS: [&str; 3] = [
+    "--wildcard",
+    "--strip-symbol=GCC_except_table*",
+    "--strip-symbol=anon.*",
+];
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    /// On Linux on x86-64, install BOLT or fail, instead of packing a slower binary without it
+    #[arg(long)]
+    require_bolt: bool,
+    /// Reuse the binary that the last run has compiled, to repeat only the steps after that
+    #[arg(long)]
+    no_build: bool,
+}
 
 /// Location of the release archive for this version and this machine.
 pub(crate) struct Release {
@@ -44,7 +63,7 @@ impl Release {
     }
 }
 
-/// Returns `cargo build` or `cargo run` for the binary of the archive.
+/// Returns a command such as `cargo build` or `cargo run` for the binary of the archive.
 pub(crate) fn cargo(action: &str) -> anyhow::Result<Command> {
     let commit = git(&[
         "describe",
@@ -65,7 +84,7 @@ pub(crate) fn install_build_tools() -> anyhow::Result<()> {
     ASSEMBLER.iter().try_for_each(|need| need.provide(&tools))
 }
 
-pub(crate) fn run() -> anyhow::Result<()> {
+pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let metadata = Metadata::load()?;
     let release = Release::of(&metadata)?;
     let target = &metadata.target_directory;
@@ -73,12 +92,49 @@ pub(crate) fn run() -> anyhow::Result<()> {
     if release.directory.exists() {
         fs::remove_dir_all(&release.directory)?;
     }
-    install_build_tools()?;
-    shell::run(&mut cargo("build")?)?;
+    let supports_bolt = release.host == bolt::TARGET;
+    if supports_bolt && (options.require_bolt || bolt::is_installed()) {
+        let optimized = build_with_bolt(target, options)?;
+        return pack(&metadata, &release, &optimized);
+    }
     let built = target.join("release").join(PACKAGE);
+    if !options.no_build {
+        install_build_tools()?;
+        shell::run(&mut cargo("build")?)?;
+    }
+    if supports_bolt {
+        eprintln!(
+            "warning: BOLT is not installed, so this binary will be slower than an official release; \
+             install Debian's bolt-22, or pass --require-bolt"
+        );
+    }
     let stripped = built.with_extension("stripped");
     strip(&built, &stripped)?;
     pack(&metadata, &release, &stripped)
+}
+
+/// Builds the binary, optimizes it with a profile from both databases, and returns its path.
+fn build_with_bolt(target: &Path, options: &Options) -> anyhow::Result<PathBuf> {
+    for need in BOLT {
+        need.provide(&target.join("tools"))?;
+    }
+    let built = target.join("release").join(PACKAGE);
+    // A copy, because the next `cargo run --release` replaces the binary with one that has no relocations.
+    let linked = built.with_extension("linked");
+    if !options.no_build {
+        install_build_tools()?;
+        // Unlike `RUSTFLAGS`, this affects only the last crate, so the others are shared with `cargo build --release`.
+        shell::run(cargo("rustc")?.args(["--bin", PACKAGE, "--", bolt::KEEP_RELOCATIONS]))?;
+        fs::copy(&built, &linked)?;
+    }
+    let postgres = SharedPostgres::start(target)?;
+    let databases = ["sqlite:shop.db", &postgres.url];
+    bolt::optimize(&linked, &target.join("bolt"), &databases, |binary, url| {
+        training::run(target, binary, url)
+    })
+    .context(
+        "cannot optimize the binary; `cargo xtask dist --no-build` tries again without compiling",
+    )
 }
 
 /// Copies a binary without the labels that the compiler gave to exception tables and constants, which are 8 % of its size on Linux.
@@ -91,12 +147,7 @@ fn strip(binary: &Path, copy: &Path) -> anyhow::Result<()> {
         return Ok(());
     }
     let mut strip = Command::new("strip");
-    strip.args([
-        "--strip-debug",
-        "--wildcard",
-        "--strip-symbol=GCC_except_table*",
-        "--strip-symbol=anon.*",
-    ]);
+    strip.arg("--strip-debug").args(STRIP_LABELS);
     shell::run(strip.arg(copy))
 }
 

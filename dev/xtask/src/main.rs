@@ -53,7 +53,7 @@ enum Task {
     /// Check the dependencies for known vulnerabilities, before a release; needs internet access
     Advisories,
     /// Build the release archive with all features, the licenses and a bill of materials
-    Dist,
+    Dist(dist::Options),
     /// Print the licenses of all packages in the binary, for a container image
     Notices(dist::NoticesOptions),
     /// Start the demo and run the example commands twice
@@ -84,7 +84,7 @@ fn main() -> ExitCode {
         Task::Workflows => workflows::run(),
         Task::Deny => deny::run(),
         Task::Advisories => deny::advisories(),
-        Task::Dist => dist::run(),
+        Task::Dist(options) => dist::run(&options),
         Task::Notices(options) => dist::print_notices(&options),
         Task::Walk(options) => walk::run(&options),
         Task::Lab(options) => lab::run(&options),

@@ -3,13 +3,16 @@
 mod needs;
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 
 use anyhow::Context as _;
 
-pub(crate) use self::needs::{ASSEMBLER, CARGO_DENY, GENERATORS, add_to, conda_tool, go_tool};
+pub(crate) use self::needs::{
+    ASSEMBLER, CARGO_DENY, GENERATORS, Need, add_to, conda_tool, go_tool,
+};
 use crate::metadata::Metadata;
 use crate::shell;
 
@@ -66,6 +69,9 @@ struct Suite {
     /// Run the other tests of a release, which the profile `slow` in .config/nextest.toml selects
     #[arg(long)]
     slow: bool,
+    /// Run the tests that start the server, including the drills, against this release binary
+    #[arg(long, value_name = "FILE")]
+    binary: Option<PathBuf>,
 }
 
 impl Options {
@@ -106,7 +112,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let with_servers = suite.all || suite.servers;
     let with_features = suite.all || suite.features;
     let with_slow = suite.all || suite.slow;
-    let needs_second_build = with_features || with_slow;
+    let needs_second_build = with_features || with_slow || suite.binary.is_some();
     let tools = metadata.target_directory.join("tools");
     for need in needs::of(&packages, needs_second_build) {
         need.provide(&tools)?;
@@ -115,7 +121,20 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         postgres: SharedPostgres::start(&metadata.target_directory)?,
         tools,
         names: &options.names,
+        binary: suite
+            .binary
+            .as_ref()
+            .map(fs::canonicalize)
+            .transpose()
+            .context("cannot find the binary")?,
     };
+    if nextest.binary.is_some() {
+        // A release has all features, and the tests expect those of their own build.
+        let build = build_with_features(&packages).unwrap_or(default_build);
+        let tests = nextest.list(&build, &[ALL, BINARY])?;
+        anyhow::ensure!(!tests.is_empty(), "no selected test starts the server");
+        return nextest.run(&build, &tests.iter().collect::<Vec<_>>());
+    }
 
     let mut ignored = nextest.list(&default_build, &[IGNORED])?;
     if with_servers && std::env::var_os("STANCHION_DATA").is_none() {
@@ -180,6 +199,7 @@ const ALL: &str = "--run-ignored=all";
 const IGNORED: &str = "--run-ignored=only";
 const SLOW: &str = "--profile=slow";
 const DATA: &str = "--profile=data";
+const BINARY: &str = "--profile=binary";
 
 /// Runs cargo-nextest with the tools and the PostgreSQL server of the tests.
 struct Nextest<'a> {
@@ -187,6 +207,8 @@ struct Nextest<'a> {
     tools: PathBuf,
     /// Parts of the names of the wanted tests; empty for all.
     names: &'a [String],
+    /// The server that the tests start instead of the one that Cargo has built.
+    binary: Option<PathBuf>,
 }
 
 impl Nextest<'_> {
@@ -195,6 +217,9 @@ impl Nextest<'_> {
         shell::isolate(&mut command).args(build);
         needs::add_to(&mut command, &self.tools)
             .env("STANCHION_TEST_POSTGRES", &self.postgres.directory);
+        if let Some(binary) = &self.binary {
+            command.env("STANCHION_TEST_BINARY", binary);
+        }
         command
     }
 
@@ -223,20 +248,25 @@ fn package_of(test: &str) -> &str {
 }
 
 /// The server of `testkit::Postgres::shared`. It stops when its input is closed, so also if this process is killed.
-struct SharedPostgres {
+pub(crate) struct SharedPostgres {
     process: Child,
+    /// URL of its empty default database.
+    pub(crate) url: String,
     directory: String,
 }
 
 impl SharedPostgres {
-    fn start(target: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn start(target: &Path) -> anyhow::Result<Self> {
         let mut process = shell::testkit(target, "private-postgres")?.spawn()?;
         let output = BufReader::new(process.stdout.take().context("no output")?);
-        let directory = output
-            .lines()
-            .nth(2)
-            .context("PostgreSQL has not started")??;
-        Ok(Self { process, directory })
+        let mut lines = output.lines();
+        let url = lines.next().context("PostgreSQL has not started")??;
+        let directory = lines.nth(1).context("PostgreSQL has not started")??;
+        Ok(Self {
+            process,
+            url,
+            directory,
+        })
     }
 }
 

@@ -12,7 +12,8 @@ use std::{fs, iter};
 
 use anyhow::{Context as _, ensure};
 
-use self::server::{Server, free_address};
+pub(crate) use self::server::Server;
+use self::server::free_address;
 use crate::dist::{self, Release};
 use crate::metadata::Metadata;
 use crate::shell;
@@ -57,7 +58,7 @@ struct Walk {
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let metadata = Metadata::load()?;
     let walk = Walk::prepare(options, &metadata)?;
-    let server = Server::start(&metadata.target_directory, &walk.binary, &walk.empty)?;
+    let server = Server::start(&metadata.target_directory, &walk.binary, &[], &walk.empty)?;
     walk.script("the wait for the search index", AWAIT_INDEX, &server, "1")?;
     for page in pages()? {
         walk.page(&page, &server)?;

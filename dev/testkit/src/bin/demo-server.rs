@@ -1,4 +1,4 @@
-//! Runs `BINARY serve --demo` in the working directory for `cargo xtask walk`, and prints its address and admin key on one line.
+//! Runs `BINARY serve --demo OPTION...` in the working directory for `cargo xtask`, and prints its address and admin key on one line.
 //!
 //! A line on the standard input stops the server, which must exit with code 0. If the input ends without one, the caller has failed, so
 //! the server's output is printed to help find the cause.
@@ -12,7 +12,7 @@ async fn main() -> io::Result<()> {
     let binary = std::env::args_os().nth(1).expect("the path of the binary");
     let listen = format!("127.0.0.1:{}", free_port());
     let process = Process::new(binary).args(["serve", "--demo", "--listen", &listen]);
-    let server = Server::start(process).await;
+    let server = Server::start(process.args(std::env::args_os().skip(2))).await;
     let key = server.demo_key().await;
     writeln!(io::stdout(), "{} {key}", server.address())?;
     if io::stdin().read_line(&mut String::new())? == 0 {

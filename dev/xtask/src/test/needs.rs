@@ -137,6 +137,13 @@ const SLOW_TOOLS: &[Need] = &[
     Npm("mongodb@6"),
 ];
 
+/// The test of BOLT exists only on the platform whose release uses it.
+const BOLT: &[Need] = if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+    crate::dist::BOLT
+} else {
+    &[]
+};
+
 /// Returns the needs of these packages, each once.
 pub(super) fn of(packages: &[&str], with_slow_tests: bool) -> BTreeSet<Need> {
     let mut needs = BTreeSet::from([Postgres, NEXTEST]);
@@ -151,7 +158,7 @@ pub(super) fn of(packages: &[&str], with_slow_tests: bool) -> BTreeSet<Need> {
             "stanchion-limiter" => (&[REDIS], &[]),
             "stanchion-incident" => (&[&[Debian("xz", "xz-utils")]], &[]),
             "stanchion-media" => (&[], &[ASSEMBLER]),
-            "xtask" => (&[], &[&[CARGO_DENY]]),
+            "xtask" => (&[], &[&[CARGO_DENY], BOLT]),
             _ => (&[], &[]),
         };
         needs.extend(always.concat());

@@ -1,4 +1,4 @@
-//! The demo server that receives the example commands. The `demo-server` binary of testkit runs it.
+//! The demo server that receives the example commands, or the training for BOLT. The `demo-server` binary of testkit runs it.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
@@ -10,19 +10,25 @@ use anyhow::{Context as _, ensure};
 use crate::shell;
 
 /// A demo server. If it is dropped without [`Server::stop`], it prints its output and is killed.
-pub(super) struct Server {
+pub(crate) struct Server {
     launcher: Child,
     /// Host and port of the listener.
-    pub(super) address: String,
+    pub(crate) address: String,
     /// The admin key.
-    pub(super) key: String,
+    pub(crate) key: String,
 }
 
 impl Server {
-    /// Starts `binary` in `directory`, and waits until it listens. `target` is cargo's build directory.
-    pub(super) fn start(target: &Path, binary: &Path, directory: &Path) -> anyhow::Result<Self> {
+    /// Starts `binary` with further `options` in `directory`, and waits until it listens. `target` is cargo's build directory.
+    pub(crate) fn start(
+        target: &Path,
+        binary: &Path,
+        options: &[&str],
+        directory: &Path,
+    ) -> anyhow::Result<Self> {
         let mut command = shell::testkit(target, "demo-server")?;
-        let mut launcher = command.arg(binary).current_dir(directory).spawn()?;
+        command.arg(binary).args(options);
+        let mut launcher = command.current_dir(directory).spawn()?;
         let mut line = String::new();
         BufReader::new(launcher.stdout.take().context("no output")?).read_line(&mut line)?;
         let words = line.trim_end().split_once(' ');
@@ -35,7 +41,7 @@ impl Server {
     }
 
     /// Stops the server and expects exit status 0.
-    pub(super) fn stop(mut self) -> anyhow::Result<()> {
+    pub(crate) fn stop(mut self) -> anyhow::Result<()> {
         let input = self.launcher.stdin.as_mut().context("no input")?;
         input.write_all(b"stop\n")?;
         let status = self.launcher.wait()?;
