@@ -6,5 +6,3 @@ additionalProperties:
   disallowAdditionalPropertiesIfNotPresent: false
   # Read an enum value of a newer server as UNKNOWN_DEFAULT_OPEN_API.
   enumUnknownDefaultCase: true
-  # In Java, set optional parameters by name, so that a call still compiles when its route gains one.
-  useSingleRequestParameter: true

@@ -83,7 +83,8 @@ impl Project {
         assert_contains(&document, list);
         let document = document.replace(list, &format!("{list}{added}"));
         self.server.site.write("openapi.json", document);
-        self.generate("java", options).await;
+        let options = [options, &["-p", "useSingleRequestParameter=true"]].concat();
+        self.generate("java", &options).await;
         let maven = command("mvn --quiet --batch-mode compile dependency:copy-dependencies");
         self.run(maven).await;
     }
@@ -199,9 +200,7 @@ async fn slow_the_java_client_changes_only_given_fields_and_accepts_additions() 
 #[ignore = "needs the client generators"]
 async fn slow_a_java_client_without_our_configuration_changes_only_given_fields() {
     let project = Project::new(UPDATE_SETTINGS).await;
-    // This option changes only how the methods are called.
-    let builders = ["--additional-properties", "useSingleRequestParameter=true"];
-    project.build_java_client(&builders).await;
+    project.build_java_client(&[]).await;
     project.check_updates(&[]).await;
 }
 
